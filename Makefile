@@ -156,6 +156,10 @@ bench-restart: $(VENV)/.wheel ## measure how soon a rotation continues after an 
 bench-scale: $(VENV)/.wheel ## compare what a rotation costs the hook server in clusters of 100 and of 1,000 nodes
 	$(RUN) pytest benchmarks/scale/test_scale.py -s $(ARGS)
 
+.PHONY: bench-large
+bench-large: $(VENV)/.wheel ## roll a new image out to 200 nodes with one Deployment on all of them, beside tuned Karpenter
+	$(RUN) pytest benchmarks/scale/test_large_pool.py -s $(ARGS)
+
 bench-lanes: $(VENV)/.wheel ## compare six parallel rotations with one rotation at a time, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
 
@@ -181,6 +185,7 @@ soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, twelve inj
 	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto --dist=worksteal -v
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
+	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0 --wide --rotations=1000
 
 twin: $(VENV)/.wheel ## run 160 random clusters with noderotation and with two set-ups of Karpenter, and compare the runs (part of soak)
 	PYTHONPATH=. $(RUN) tests.twin $(if $(SEED),--seed=$(SEED)) $(if $(CLUSTERS),--clusters=$(CLUSTERS)) \

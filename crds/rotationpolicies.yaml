@@ -362,21 +362,29 @@ spec:
                   properties:
                     maxUnavailable:
                       description: >-
-                        Must be 1. noderotation never rotates two nodes at once if both run Pods of the same
-                        workload, such as a Deployment. To rotate other nodes at the same time, set
-                        parallelism.
-                      type: integer
-                      enum: [1]
+                        How much of one workload may be on nodes in rotation at once, in all NodePools
+                        together. With 1, no two nodes that run Pods of the same workload are rotated
+                        together. A percentage, such as 10%, allows that share of a Deployment's Pods, but
+                        never more than its PodDisruptionBudget allows. One node is always allowed.
+                        StatefulSets and groups of workloads stay on one node in rotation.
+                      x-kubernetes-int-or-string: true
+                      maxLength: 16
                       default: 1
+                      x-kubernetes-validations:
+                        - rule: "type(self) == int ? self == 1 : self.matches('^(100|[1-9][0-9]?)%$')"
+                          message: maxUnavailable must be 1, or a percentage from "1%" to "100%". A number of nodes belongs in parallelism
                     parallelism:
                       description: >-
-                        The maximum number of nodes of one NodePool that are rotated at once. Nodes that run
-                        Pods of the same workload are never rotated together. The Recreate strategy ignores
-                        this field and rotates one node at a time. Under both strategies, a drain that only
-                        waits for blocked Pods does not delay unrelated nodes. The default is 1.
-                      type: integer
-                      minimum: 1
-                      maximum: 50
+                        The maximum number of nodes of one NodePool that are rotated at once, as a number
+                        or as a percentage of the NodePool's nodes. A percentage is rounded down, but allows
+                        at least 1 node and at most 50. maxUnavailable limits which nodes are rotated
+                        together. The Recreate strategy ignores both fields and rotates one node at a time.
+                        A drain that only waits for blocked Pods does not count. The default is 1.
+                      x-kubernetes-int-or-string: true
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: "type(self) == int ? self >= 1 && self <= 50 : self.matches('^(100|[1-9][0-9]?)%$')"
+                          message: parallelism must be a number from 1 to 50, or a percentage from "1%" to "100%"
                     cordon:
                       description: >-
                         Specifies when the old node is cordoned. AtOnce cordons the node when the rotation

@@ -34,6 +34,9 @@ spec:
     # After you pin a good image, the nodes that keep a workload down are replaced at any hour.
     repairOutsideWindows: true
   surge:
+    # A tenth of the nodes are rotated at once, with at most a tenth of each Deployment's Pods.
+    parallelism: "10%"
+    maxUnavailable: "10%"
     # Karpenter may choose any zone and capacity type that the Pods allow.
     matchNodeRequirements:
       required: [kubernetes.io/arch]

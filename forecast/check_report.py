@@ -216,7 +216,8 @@ def _report_governed_pool(
 ) -> None:
     """Add a NodePool's rotation schedule under ``policy``, and any configuration problems, to the report."""
     claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
-    timetable = Timetable(policy, pool, now)
+    size = sum(not claim.deleting for claim in claims) or int(pool.used.get("nodes", 0))
+    timetable = Timetable(policy.for_nodes(size), pool, now)
     schedule = timetable.schedule
     readable = not isinstance(pool.expire_after, Malformed)
     lacks_room = is_retired(pool) or (is_at_limit(pool) and not policy.may_forgo_successor)

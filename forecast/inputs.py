@@ -25,7 +25,8 @@ class Note:
     pool: str | None = None
     """The NodePool, if the note is about exactly one."""
     topic: (
-        Literal["ignored objects", "no policy", "not running", "overlay", "wrong kind"] | None
+        Literal["ignored objects", "no policy", "not running", "overlay", "pace", "wrong kind"]
+        | None
     ) = None
 
     @override

@@ -25,6 +25,8 @@ RECOMMENDED_POLICY: Final = replace(
     drift_deadline=timedelta(hours=120),
     repairs_outside_windows=True,
     manage_budgets=True,
+    parallelism_percent=10,
+    unavailable_percent=10,
     # Karpenter then chooses the zone and the capacity type, as far as the Pods leave it the choice.
     required=(names.ARCH_LABEL,),
 )

@@ -41,6 +41,7 @@ from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.move.wording import return_advice
+from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import describe_halt
@@ -230,12 +231,28 @@ def _successor_note(fleet: Fleet, plan: PoolPlan) -> Note:
     return Note(text, own)
 
 
+def _closing_notes(plan: PoolPlan) -> Iterator[Note]:
+    """Yield a note if the plan counts on the Jobs of more nodes than can be closed to new ones."""
+    jobs = None if plan.policy is None else plan.policy.jobs
+    existing = [life for life in plan.lives if not life.generation]
+    busy = sum(life.counts_on_job or life.load.job_wait is not None for life in existing)
+    if jobs and busy > (limit := max_closed_nodes(jobs, len(existing))):
+        yield Note(
+            f"{busy} nodes of NodePool {plan.pool.name} run Jobs, and jobs.maxClosedNodes keeps new Jobs"
+            f" off only {limit} at a time. If Jobs wait for work, as CI runners do, each node can"
+            " take a day. Then raise that limit.",
+            plan.pool.name,
+            "pace",
+        )
+
+
 def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
     if plan.assumed.job_time is None and plan.awaits_jobs:
         yield JOB_NOTE
     for each in plan.pools:
         if any(life.load.room_elsewhere_from for life in each.lives):
             yield _successor_note(fleet, each)
+        yield from _closing_notes(each)
     if alone.until < plan.until:
         yield Note(
             "Too many nodes expire to simulate them all, so the figures for Karpenter alone and the"

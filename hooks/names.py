@@ -44,7 +44,7 @@ The ``start-fallback`` step writes this annotation. It is absent for a normal su
 WORKLOADS: Final = PREFIX + "workloads"
 """Comma-separated short hashes of the workloads that have Pods on the node that is being rotated.
 
-Written together with ``active-rotation``.
+Written together with ``active-rotation``. See :mod:`hooks.rotation.model.shares` for entries with numbers.
 """
 LAST_WORKLOADS: Final = PREFIX + "last-workloads"
 """Comma-separated short hashes of the workloads that had Pods on the most recently rotated node.

@@ -38,6 +38,7 @@ BASE_VALUES: Final = {
     "maintenanceWindows[].end": "04:00",
     "exclusions[].end": "2027-01-04T00:00:00Z",
     "strategy": "MoveFirst",
+    "surge.maxUnavailable": "3%",
     "ageThreshold": "calendar",
     "drift.deadline": "13m",
 }

@@ -39,6 +39,9 @@ _KINDS: Final = {
 _CLAIMS: Final = b'"NodeClaim.karpenter.sh/v1":{'
 
 
+_EVEN_PACE: Final = Pace(spread=0)
+
+
 class Sync(NamedTuple):
     """The seconds that one NodePool sync took, on the clock and of the hook server's CPU."""
 
@@ -69,8 +72,8 @@ class LargeStage(EmbeddedStage):
     With several ``replicas``, each call of a hook goes to the next replica.
     """
 
-    def __init__(self, name: str, replicas: int = 1) -> None:
-        super().__init__(name, pace=Pace(spread=0))
+    def __init__(self, name: str, replicas: int = 1, pace: Pace = _EVEN_PACE) -> None:
+        super().__init__(name, pace=pace)
         with self._api_server:
             pass  # This closes the socket of the API server that is replaced.
         self._api_server = self.api_server = CountingApiServer(self.cluster)
@@ -91,10 +94,15 @@ class LargeStage(EmbeddedStage):
 
     def grow_and_install(self, size: Size) -> None:
         """Fill the cluster up, and start the hook server, whose first sweep then sees the whole cluster."""
-        crowd, folder = self.api_server.crowd, Path(self._folder.name)
+        crowd = self.api_server.crowd
         crowd.fill(size, {plural: self.api.find(kind) for plural, kind in _KINDS.items()})
         claims = {name_of(claim): claim for claim in crowd.objects["nodeclaims"].values()}
         self.more_claims = json.dumps(claims, separators=(",", ":")).encode()[1:-1] + b","
+        self.install()
+
+    def install(self) -> None:
+        """Start the hook server, and let Metacontroller call it."""
+        folder = Path(self._folder.name)
         self.write_clock()
         (folder / "token").write_text(TOKEN)
         (folder / "kubeconfig").write_text(_kubeconfig(self.api_server.url))

@@ -21,5 +21,7 @@ spec:
   manageBudgets: true
   drift: {soak: 20h, deadline: 120h, repairOutsideWindows: true}
   surge:
+    parallelism: "10%"
+    maxUnavailable: "10%"
     matchNodeRequirements:
       required: [kubernetes.io/arch]

@@ -24,6 +24,7 @@ from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 from hooks.rotation.state.halt import halt_of
+from hooks.rotation.state.pool_size import sized_for
 
 ExistingNodes: TypeAlias = Mapping[str, tuple[SimulatedNode, ...]]
 """The nodes with which a simulation starts, by NodePool name."""
@@ -118,7 +119,7 @@ def build_plan(
     pools = []
     for state in initial_states:
         pool = state.obs.pool
-        policy = state.governance.policy
+        policy = state.governance.policy and sized_for(state.obs, state.governance.policy)
         all_nodes = sort_by_rotation_time(results[pool.name], until)
         existing = [node for node in all_nodes if not node.generation]
         pools.append(

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from forecast.model import causes
 from forecast.model.simulated_node import Assumptions
+from forecast.recommended import RECOMMENDED_POLICY
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.policy import Jobs, Policy, Window
 from hooks.rotation.model.reasons import Reason
@@ -54,7 +55,7 @@ def changes_of(
 
     ``job_time`` is the duration of the longest protected Job in the policy's NodePools.
     """
-    yield from _timing_changes(policy)
+    yield from _timing_changes(policy, pool_size)
     yield from _window_changes(policy)
     yield from _failure_changes(policy, assumed.surge_time(policy))
     if policy.jobs is None or not policy.closes_ahead:
@@ -79,6 +80,8 @@ def own_recreate_policy(policy: Policy) -> PolicyChange:
             move_first=False,
             successor_pools=None,
             parallelism=1,
+            parallelism_percent=0,
+            unavailable_percent=0,
             pre_pull=None,
             deregistration_delay=ZERO,
         ),
@@ -101,13 +104,18 @@ def ever_wider_windows(policy: Policy) -> Iterator[tuple[str, tuple[Window, ...]
         yield "add a daily maintenance window from 00:00 to 24:00", (*policy.windows, always)
 
 
-def _timing_changes(policy: Policy) -> Iterator[PolicyChange]:
+def _timing_changes(policy: Policy, pool_size: int) -> Iterator[PolicyChange]:
     if not policy.rotate_ahead:
         ahead = replace(policy, rotate_ahead=True)
         yield PolicyChange("set rotateAhead to true", ahead, _DUE_TOO_LATE)
-    if not policy.recreate and policy.parallelism < _MAX_PARALLELISM:
-        lanes = min(2 * policy.parallelism, _MAX_PARALLELISM)
-        yield PolicyChange(f"set surge.parallelism to {lanes}", replace(policy, parallelism=lanes))
+    lanes = policy.for_nodes(pool_size).parallelism
+    if not policy.recreate and lanes < _MAX_PARALLELISM:
+        more = min(2 * lanes, _MAX_PARALLELISM)
+        yield PolicyChange(f"set surge.parallelism to {more}", policy.with_parallelism(more))
+    if lanes > 1 and not policy.unavailable_percent:
+        percent = RECOMMENDED_POLICY.unavailable_percent
+        sharing = replace(policy, unavailable_percent=percent)
+        yield PolicyChange(f'set surge.maxUnavailable to "{percent}%"', sharing, affects_nodes=True)
     if policy.age_threshold is None:
         count = policy.chances + 1
         yield PolicyChange(f"set minRotationChances to {count}", replace(policy, chances=count))

@@ -29,6 +29,7 @@ from hooks.rotation.policy.due import fallback_after, next_schedule_boundary
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.selection.search import awaited_annotation
 from hooks.rotation.state.lanes import free_lane
+from hooks.rotation.state.pool_size import sized_for
 from hooks.rotation.state.workloads import awaited_annotation_for
 
 _AFTER_ALL_NAMES: Final = "~"
@@ -46,7 +47,7 @@ class PoolSimulator:
         assumed: Assumptions,
         world: World,
     ) -> None:
-        self._model = PoolModel(obs, policy, evidence, assumed, world, self._sync)
+        self._model = PoolModel(obs, sized_for(obs, policy), evidence, assumed, world, self._sync)
         self._lives = NodeLives(self._model)
         self._rotations = Rotations(self._model, self._lives)
         self._gave_way_at: datetime | None = None

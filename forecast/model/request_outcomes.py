@@ -33,6 +33,7 @@ from hooks.rotation.policy.due import is_requested
 from hooks.rotation.policy.feasibility import warnings_of_limits
 from hooks.rotation.policy.governance import NOT_GOVERNED, resolve_governance
 from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.state.pool_size import sized_for
 
 QUEUE_CAUSES: Final = frozenset(
     {
@@ -141,7 +142,8 @@ def outcomes_of(
     if pool is None:
         return [Outcome(claim, "stays", blocker=Cause(causes.NO_NODE_POOL)) for claim in claims]
     governance = resolve_governance(fleet.policies, pool.labels)
-    ends = _Ends(fleet, governance.policy or DEFAULT_POLICY, now, assumed)
+    policy = sized_for(fleet.observation(pool, now), governance.policy or DEFAULT_POLICY)
+    ends = _Ends(fleet, policy, now, assumed)
     ungoverned = None
     if governance.policy is None:
         lives = build_alone(fleet, now, assumed, only=pool.name).lives

@@ -124,7 +124,8 @@ def _ladders(
     """Yield the ever stronger variants of each change. The change that is best avoided comes first."""
     behind = [s for s in states if any(n.claim.name in late and not n.skip_cause for n in s.lives)]
     for policy in filter(None, dict.fromkeys(state.governance.policy for state in behind)):
-        yield from _policy_ladders(policy, now, by)
+        size = max(len(state.lives) for state in states if state.governance.policy == policy)
+        yield from _policy_ladders(policy.for_nodes(size), now, by)
     for pool in (state.obs.pool for state in behind if state.obs.pool.freeze is not None):
         description = "end the pause with `noderotation pause POOL --cancel`"
         yield [Change("NodePool", pool.name, description, {"freeze": None})]
@@ -142,7 +143,7 @@ def _policy_ladders(policy: Policy, now: datetime, by: datetime) -> Iterator[lis
         pause = format_manifest_duration(SHORT_PAUSE)
         yield [change(f"set surge.cooldownAfter to {pause}", cooldown_after=SHORT_PAUSE)]
     yield [
-        change(f"set surge.parallelism to {lanes}", parallelism=lanes)
+        change(f"set surge.parallelism to {lanes}", parallelism=lanes, parallelism_percent=0)
         for lanes in range(policy.parallelism + 1, MAX_LANES + 1)
         if not policy.recreate
     ]

@@ -11,12 +11,18 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import count
+from typing import Final
 
 from forecast.suggest.needs import NAME, Needs, is_suggested, is_usable, suits
 from forecast.suggest.selectors import POLICY_LABEL, selector_for, winning
+from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector
+
+_MAX_NAMED: Final = 2
+"""The most NodePools after which a policy is named, if its settings offer a name too."""
+_MAX_STEM_LENGTH: Final = 58
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +114,7 @@ def _new_policies(
     for group in groups:
         others = [each for each in needs if each.pool.name not in group.names]
         labelled = {each.pool.labels.get(POLICY_LABEL, "") for each in others}
-        name = _free_name(f"{NAME}-recreate" if group.policy.recreate else NAME, taken | labelled)
+        name = next(name for name in _names_for(group) if name not in taken | labelled)
         taken = taken | {name}
         is_general = group is groups[0] and not group.policy.recreate
         selector = _exact_selector(group, needs)
@@ -147,6 +153,16 @@ def _exact_selector(group: Draft, needs: Sequence[Needs]) -> Selector | None:
     return selector_for([each.pool for each in group.members], others, narrow=True)
 
 
-def _free_name(stem: str, taken: set[str]) -> str:
-    candidates = (stem if number == 1 else f"{stem}-{number}" for number in count(1))
-    return next(name for name in candidates if name not in taken)
+def _names_for(group: Draft) -> Iterator[str]:
+    """Yield the names that a new policy may get. All but the first say what sets the policy apart."""
+    policy = group.policy
+    stem = f"{NAME}-recreate" if policy.recreate else NAME
+    yield stem
+    if len(group.names) > _MAX_NAMED and policy.closes_ahead:
+        yield f"{stem}-jobs"
+    if len(group.names) > _MAX_NAMED and policy.max_age is not None:
+        yield f"{stem}-max-age-{format_manifest_duration(policy.max_age)}"
+    # The name is also used as a label's value.
+    own = "-".join((stem, *group.names))[:_MAX_STEM_LENGTH].rstrip("-.")
+    yield own
+    yield from (f"{own}-{number}" for number in count(2))

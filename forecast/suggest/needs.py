@@ -39,7 +39,7 @@ from hooks.rotation.successor.nodepool_limits import (
 NAME: Final = "suggested"
 """The name of the first suggested policy. The names of the others begin with it."""
 GIB: Final = 2**30
-_OWN_NAME: Final = re.compile(rf"{NAME}(-recreate)?(-[0-9]+)?")
+_OWN_NAME: Final = re.compile(rf"{NAME}(-.+)?")
 
 
 @dataclass(frozen=True, slots=True)

@@ -35,6 +35,7 @@ from forecast.suggest.needs import (
     longer_expire_after,
     needs_of_all,
 )
+from forecast.suggest.next_image import NextImage, forecast_next_image
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
@@ -89,6 +90,7 @@ class Suggestion:
     budgets: Mapping[str, Budgets]
     gaps: Mapping[str, Gap]
     """Why NodePools are not protected even with the policies and the required changes, by name."""
+    next_image: NextImage
 
     @property
     def span(self) -> timedelta:
@@ -207,6 +209,9 @@ def suggest(
         [node for name in spans for node in after[name].failed],
         {name: each for name, each in budgets.items() if request.includes(name)},
         {name: gap for name, gap in checked.gaps.items() if request.includes(name)},
+        forecast_next_image(
+            applied.as_if_active().fleet, spans, now, request.assumed, tuned.existing_nodes
+        ),
     )
 
 

@@ -80,8 +80,10 @@ def _rotate_ahead(policy: Policy, scope: _Scope) -> Policy:
 
 
 def _parallelism(lanes: int, policy: Policy, scope: _Scope) -> Policy:
-    lanes = max(min(lanes, scope.size), policy.parallelism)
-    return policy if policy.recreate else replace(policy, parallelism=lanes)
+    lanes = min(lanes, scope.size)
+    if policy.recreate or lanes <= policy.for_nodes(scope.size).parallelism:
+        return policy
+    return policy.with_parallelism(lanes)
 
 
 def _closed_nodes(percent: int, policy: Policy, scope: _Scope) -> Policy:

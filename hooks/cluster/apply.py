@@ -99,6 +99,8 @@ class Applier:
         self._reader = reader
         self._recorder = recorder
         self.refused: list[RefusedWrite] = []
+        self.evicted: set[str] = set()
+        """The UIDs of the Pods that are evicted, or may be."""
 
     def apply(
         self, writes: Sequence[Write], is_essential: Callable[[Write], bool] = lambda _: True
@@ -256,8 +258,11 @@ class Applier:
                     denial = self._api.evict_pod(namespace, name, uid=uid)
             except Unavailable:
                 # The eviction may have happened. A broken webhook must not hold up the other workloads.
+                self.evicted.add(uid)
                 return None
-            evicted += not denial
+            if not denial:
+                self.evicted.add(uid)
+                evicted += 1
             if evicted >= write.count:
                 break
         return None

@@ -5,12 +5,18 @@ Only decisions use these lists. The checks before a write always read from the A
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any, NamedTuple, TypeVar
 
-from hooks.cluster.resources import NODECLAIMS, NODES, Resource
+from hooks.cluster.resources import NODECLAIMS, NODES, PODDISRUPTIONBUDGETS, PODS, Resource
 from hooks.rotation.model.decision import LogLine
-from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim, EvictPods, Write
+from hooks.rotation.model.pods import Controller
+from hooks.rotation.model.writes import (
+    DeleteRotatedClaim,
+    DeleteUnusedClaim,
+    UndoRestarts,
+    Write,
+)
 
 Value = TypeVar("Value")
 
@@ -30,6 +36,7 @@ class SharedLists:
 
     def __init__(self) -> None:
         self._results: dict[ListQuery, tuple[Any, ...]] = {}
+        self._controllers: dict[tuple[str, str, str], Controller | None] = {}
         self._cut: list[ListQuery] = []
 
     def read(self, query: ListQuery, fetch: Callable[[], tuple[Value, ...]]) -> tuple[Value, ...]:
@@ -44,13 +51,30 @@ class SharedLists:
             self._results[query] = result
         return result
 
+    def controller(
+        self, key: tuple[str, str, str], fetch: Callable[[], Controller | None]
+    ) -> Controller | None:
+        """Return the controller as this sync has read it, or else the result of ``fetch``."""
+        if key not in self._controllers:
+            self._controllers[key] = fetch()
+        return self._controllers[key]
+
     def forget_before(self, writes: Sequence[Write]) -> None:
-        """Drop all lists if one of ``writes`` evicts Pods or deletes a NodeClaim, which changes Pods."""
+        """Drop everything if one of ``writes`` deletes a NodeClaim or a rollout, which changes Pods."""
         if any(
-            isinstance(write, DeleteRotatedClaim | DeleteUnusedClaim | EvictPods)
-            for write in writes
+            isinstance(w, DeleteRotatedClaim | DeleteUnusedClaim | UndoRestarts) for w in writes
         ):
             self._results.clear()
+            self._controllers.clear()
+
+    def forget_evicted(self, uids: Collection[str]) -> None:
+        """Take evicted Pods out of the lists. Otherwise each lane would list a large workload again."""
+        for query, result in list(self._results.items()) if uids else ():
+            if query.kind == PODDISRUPTIONBUDGETS:
+                del self._results[query]
+            # A list that has reached its limit must keep its length, which marks it as incomplete.
+            elif query.kind == PODS and len(result) < query.most:
+                self._results[query] = tuple(pod for pod in result if pod.uid not in uids)
 
     def take_log_lines(self) -> tuple[LogLine, ...]:
         """Return a log line for each list that has reached its limit since the previous call."""

@@ -164,6 +164,11 @@ class ApiReader:
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""
+        fetch = partial(self._controller, namespace, kind, name)
+        key = (namespace, kind, name)
+        return fetch() if self.shared is None else self.shared.controller(key, fetch)
+
+    def _controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         resource = _CONTROLLERS.get(kind)
         obj = None if resource is None else self.api.get_one(resource, name, namespace)
         return parse_optional(partial(parse_controller, kind), f"{kind} {name}", obj)

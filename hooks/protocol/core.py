@@ -128,6 +128,7 @@ def parse_pdb(value: object) -> Budget:
         always_evicts_unhealthy=spec.get("unhealthyPodEvictionPolicy") == _ALWAYS_ALLOW,
         never_allows=allows_none or sync_failed or expects_none or desired_healthy >= expected > 0,
         expected=expected,
+        spare=max(expected - desired_healthy, 0),
         min_pods=min_available if isinstance(min_available, int) else 0,
         min_percentage=_percentage(min_available),
         stale=stale,

@@ -60,7 +60,6 @@ _SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
         "dict_type": suggestions.no_hint,
         "model_type": suggestions.no_hint,
         "size": suggestions.no_hint,
-        "only": suggestions.no_hint,
         "name": suggestions.no_hint,
         "clock": suggestions.time_of_day_hint,
         "duration": suggestions.duration_hint,

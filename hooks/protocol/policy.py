@@ -212,7 +212,9 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         successor_pools=None if successor_pools is None else _selector(successor_pools),
         fallback=surge.forceful_fallback.enabled,
         cordon=None if surge.cordon is None else Cordon(surge.cordon),
-        parallelism=1 if recreate else surge.parallelism or 1,
+        parallelism=1 if recreate or not isinstance(surge.parallelism, int) else surge.parallelism,
+        parallelism_percent=0 if recreate else _percent(surge.parallelism),
+        unavailable_percent=0 if recreate else _percent(surge.max_unavailable),
         recreate=recreate,
         move_first=spec.strategy == "MoveFirst",
         rotate_drifted=bool(spec.rotate_drifted),
@@ -225,6 +227,10 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         pre_pull=_pre_pull(spec.pre_pull) if spec.pre_pull.enabled else None,
         jobs=default_jobs(safety) if spec.jobs is None else _jobs(spec.jobs),
     )
+
+
+def _percent(value: int | str | None) -> int:
+    return int(value.removesuffix("%")) if isinstance(value, str) else 0
 
 
 def _safety(part: SafetySpec) -> Safety:

@@ -9,12 +9,14 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from datetime import datetime, timedelta
+from math import inf
 from typing import Annotated, Final, cast
 
 from pydantic import AfterValidator, BeforeValidator, WithJsonSchema
 from pydantic_core import PydanticCustomError
 
 from hooks.rotation.model.durations import ZERO, parse_duration, parse_timestamp
+from hooks.rotation.model.lane import MAX_LANES
 from hooks.rotation.policy.zones import is_known_zone
 
 CALENDAR: Final = "calendar"
@@ -248,19 +250,31 @@ PromQL = Annotated[
 """A query in ``safety.holdWhile``. Only Prometheus can tell whether it is valid."""
 
 
-def _validate_node_count(value: object) -> int | str:
-    is_number = type(value) is int and value >= 1
-    if not is_number and not (isinstance(value, str) and re.fullmatch(_PERCENTAGE, value)):
-        message = (
-            'must be a number of nodes from 1, without quotes, or a percentage from "1%" to "100%"'
-        )
-        raise _validation_error("size", message)
-    return cast("int | str", value)
+def _number_or_percentage(most: float, numbers: str, advice: str = "") -> BeforeValidator:
+    """Return a validator for a number from 1 to ``most``, which ``numbers`` describes, or a percentage."""
 
+    def validate(value: object) -> int | str:
+        is_number = type(value) is int and 1 <= value <= most
+        if not is_number and not (isinstance(value, str) and re.fullmatch(_PERCENTAGE, value)):
+            message = f'must be {numbers}, without quotes, or a percentage from "1%" to "100%"'
+            raise _validation_error("size", message + advice)
+        return cast("int | str", value)
+
+    return BeforeValidator(validate)
+
+
+_INT_OR_STRING: Final = WithJsonSchema({"x-kubernetes-int-or-string": True, "maxLength": 16})
 
 NodeCount = Annotated[
-    int | str,
-    BeforeValidator(_validate_node_count),
-    WithJsonSchema({"x-kubernetes-int-or-string": True, "maxLength": 16}),
+    int | str, _number_or_percentage(inf, "a number of nodes from 1"), _INT_OR_STRING
 ]
 """A number of nodes, or a percentage of a NodePool's nodes such as ``10%``."""
+
+Parallelism = Annotated[
+    int | str, _number_or_percentage(MAX_LANES, f"a number from 1 to {MAX_LANES}"), _INT_OR_STRING
+]
+MaxUnavailable = Annotated[
+    int | str,
+    _number_or_percentage(1, "1", " (a number of nodes belongs in surge.parallelism)"),
+    _INT_OR_STRING,
+]

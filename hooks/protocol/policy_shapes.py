@@ -11,7 +11,6 @@ converts a validated spec to a dataclass.
 from typing import Annotated, Literal
 
 from pydantic import (
-    AfterValidator,
     BaseModel,
     BeforeValidator,
     ConfigDict,
@@ -32,8 +31,10 @@ from hooks.protocol.policy_formats import (
     HoldName,
     LabelKey,
     LabelValue,
+    MaxUnavailable,
     NodeCount,
     NonNegativeDuration,
+    Parallelism,
     PositiveDuration,
     PromQL,
     SecretName,
@@ -46,7 +47,6 @@ from hooks.protocol.policy_formats import (
 from hooks.protocol.suggestions import format_value
 from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.model.holds import MAX_HOLD_QUERIES
-from hooks.rotation.model.lane import MAX_LANES
 
 
 def without_nulls(value: object) -> object:
@@ -59,16 +59,6 @@ def without_nulls(value: object) -> object:
     return {key: part for key, part in value.items() if part is not None}
 
 
-def _require_one(value: int) -> int:
-    # A Literal type is not enough, because it would accept True for 1.
-    if value != 1:
-        raise PydanticCustomError("only", "must be 1")
-    return value
-
-
-AlwaysOne = Annotated[
-    int, AfterValidator(_require_one), WithJsonSchema({"type": "integer", "enum": [1]})
-]
 Day = Literal["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
 
 
@@ -199,8 +189,8 @@ class ForcefulFallback(PolicyModel):
 class Surge(PolicyModel):
     """The ``spec.surge`` of a RotationPolicy: how a node is replaced, and the timeouts and pauses to use."""
 
-    max_unavailable: AlwaysOne = Field(default=1, alias="maxUnavailable")
-    parallelism: Annotated[int, Field(ge=1, le=MAX_LANES)] | None = None
+    max_unavailable: MaxUnavailable = Field(default=1, alias="maxUnavailable")
+    parallelism: Parallelism | None = None
     cordon: Literal["AtOnce", "WhenReady"] | None = None
     ready_timeout: PositiveDuration = Field(default="15m", alias="readyTimeout")
     deregistration_delay: NonNegativeDuration | None = Field(

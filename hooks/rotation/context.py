@@ -48,11 +48,17 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Cordon, Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
-from hooks.rotation.policy.governance import Governance, resolve_governance
+from hooks.rotation.policy.governance import Governance
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.selection.loads import LoadReader
 from hooks.rotation.state.lanes import other_rotating_claims
-from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
+from hooks.rotation.state.pool_size import governance_of
+from hooks.rotation.state.sharing import own_departures
+from hooks.rotation.state.workloads import (
+    WorkloadReservation,
+    reservations_in_the_way,
+    reservations_of_others,
+)
 from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
 
@@ -80,7 +86,7 @@ class View:
     @lazy
     def governance(self) -> Governance:
         """The RotationPolicy that applies to the NodePool, or the reason why no policy applies."""
-        return resolve_governance(self.obs.policies, self.pool.labels)
+        return governance_of(self.obs)
 
     @lazy
     def governed(self) -> Governed | None:
@@ -392,14 +398,14 @@ class GovernedRotation(Rotation):
 
     @lazy
     def conflicting_reservations(self) -> tuple[WorkloadReservation, ...]:
-        """A record for each other rotation that shares a workload, such as a Deployment, with this one.
+        """A record for each other rotation that leaves no room for one of this rotation's workloads.
 
         The records cover rotations in progress, and finished rotations whose cooldown has not ended.
         """
         reservations = reservations_of_others(
             self.reader, self.pool, self.lane, self.view.obs.policies, self.now
         )
-        return tuple(other for other in reservations if other.workloads & self.lane.workloads)
+        return tuple(reservations_in_the_way(reservations, self.lane.workloads))
 
     def pools_for_successor(self, old: Node) -> list[Pool]:
         """Return the NodePools among which Karpenter may choose the successor of the old Node."""
@@ -429,7 +435,8 @@ class GovernedRotation(Rotation):
         record = replace(record, started=self.started_at)
         launched = (c.node_name for c in self.view.obs.all_claims if c.created >= record.started)
         new_nodes = {self.host_name, *launched} - {""}
-        return find_departures(reader, record, self.claim.node_name, new_nodes)
+        found = find_departures(reader, record, self.claim.node_name, new_nodes)
+        return own_departures(reader, found, self.lane, self.claim.node_name)
 
     @lazy
     def will_move_pods(self) -> bool:

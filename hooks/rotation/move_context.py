@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import NamedTuple
@@ -20,6 +20,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import OnLastChance
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.urgent import OVERTIME
 from hooks.rotation.move.going_back import is_return_over
 from hooks.rotation.move.guard import is_return_recorded
@@ -30,6 +31,7 @@ from hooks.rotation.move.progress import Progress, read_progress
 from hooks.rotation.move.wording import describe_given_up, describe_refusal
 from hooks.rotation.policy.calendar import calendar_of
 from hooks.rotation.policy.schedule import drift_deadline
+from hooks.rotation.state.sharing import return_beside
 
 
 class Ending(NamedTuple):
@@ -85,6 +87,7 @@ class MovingRotation(GovernedRotation):
             workloads = read_progress(
                 self.reader, self.move, self.claim.node_name, self.patience, self.now
             )
+            workloads = [replace(e, is_shared=e.record.key in self._shared) for e in workloads]
             may_force = self._may_stop_pods_first(workloads)
             outcomes = [
                 with_outcome(
@@ -99,6 +102,11 @@ class MovingRotation(GovernedRotation):
         if self._may_break_a_lock and self.move.is_advancing:
             return with_second_scout(workloads, outcomes)
         return outcomes
+
+    @property
+    def _shared(self) -> Container[str]:
+        # No other rotation of the NodePool moves a Pod beside a canary.
+        return () if self._is_canary else shares_in(self.lane.workloads)
 
     @lazy
     def _may_break_a_lock(self) -> bool:
@@ -278,6 +286,11 @@ class MovingRotation(GovernedRotation):
     def _own_stop(self) -> Ending | None:
         """Return the reason to stop that lies in the move's workloads or its duration, or None."""
         waiting = {each.record.key for each in self.workloads if each.to_move}
+        # A Pod that another move has sent back becomes healthy, and would pass for this move's scout.
+        shared = waiting.intersection(shares_in(self.lane.workloads))
+        if returned := return_beside(self.reader, self.claim, shared):
+            cause = f"one of its workloads has failed in the move of NodeClaim {returned.claim}"
+            return Ending(Reason.WAITING_AFTER_RETURN, cause)
         for each in self.workloads:
             if each.is_given_up and each.record.key in waiting:
                 return Ending(Reason.WORKLOAD_DEGRADED, describe_given_up(self.reader, each))

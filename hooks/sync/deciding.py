@@ -82,6 +82,7 @@ def _is_about_to_delete(obs: Observation) -> bool:
     if lane.anchor is None:
         return False
     claim = next((each for each in obs.claims if each.name == lane.anchor), None)
-    if claim is None or claim.deleting:
+    # A move lasts for many syncs, and only waits if a check before the deletion fails.
+    if claim is None or claim.deleting or claim.state is ClaimState.MOVING:
         return False
     return lane.delete_decided or claim.state is ClaimState.DRAINING

@@ -184,15 +184,20 @@ class NodePoolSync:
         reader = ApiReader(api, self.settings.namespace, self.settings.enabled_annotation)
         # Only the decision uses the shared lists. The guards of the writes use `reader` itself.
         decision = decide_lane(obs, reader, shared, run_queries)
-        outcome, refused = self._apply(obs, decision, reader, request_id)
+        outcome, refused = self._apply(obs, decision, reader, request_id, shared)
         if not refused:
             return outcome
         # Any write of this second decision that is refused too is left to the next sync's cleanup.
         response = respond_to_refusals(obs, reader, outcome, refused)
-        return self._apply(obs, response, reader, request_id)[0]
+        return self._apply(obs, response, reader, request_id, shared)[0]
 
     def _apply(
-        self, obs: Observation, decision: Decision, reader: ApiReader, request_id: str
+        self,
+        obs: Observation,
+        decision: Decision,
+        reader: ApiReader,
+        request_id: str,
+        shared: SharedLists,
     ) -> tuple[Decision, list[RefusedWrite]]:
         """Send and report the writes of ``decision``. Return what to respond, and the refused writes."""
         recorder = EventRecorder(reader.api, self.events)
@@ -204,6 +209,7 @@ class NodePoolSync:
                 applied = True
                 recorder.record_best_effort(decision.events)
         finally:
+            shared.forget_evicted(applier.evicted)
             # Writes that succeeded before a failure are not undone, so report them too.
             self.journal.record(
                 obs.pool.name, decision, recorder.counted, request_id, landed=applied

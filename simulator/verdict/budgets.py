@@ -72,6 +72,11 @@ def wanted_by(world: World, budget: Object) -> int:
     return _scaled(spec.get("minAvailable", 0), expected)
 
 
+def spared_by(world: World, budget: Object) -> int:
+    """Return how many Pods the PDB allows to be unavailable."""
+    return _expected(world, budget) - wanted_by(world, budget)
+
+
 def _expected(world: World, budget: Object) -> int:
     """Return how many Pods the workloads want, or how many exist if the Pods have no workload."""
     workloads = [

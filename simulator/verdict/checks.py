@@ -39,6 +39,7 @@ from simulator.verdict.protection import protected_meanwhile
 from simulator.verdict.readability import readable
 from simulator.verdict.rollouts import one_rollout_each, tracking_ends
 from simulator.verdict.rotations import Rotation
+from simulator.verdict.shares import shares_are_kept
 from simulator.verdict.singletons import ready_endpoint_remains, ready_pod_remains, singletons_there
 from simulator.verdict.verification import successor_stays_protected, verification_ends
 from simulator.verdict.windows import inside_the_windows
@@ -53,6 +54,7 @@ ALWAYS: tuple[Check, ...] = (
     marks_go_with_the_anchor,
     budgets_kept,
     one_rotation_per_workload,
+    shares_are_kept,
     replacement_first,
     successor_before_the_move,
     moved_with_care,

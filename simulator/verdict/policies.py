@@ -8,7 +8,15 @@ from __future__ import annotations
 from datetime import timedelta
 
 from simulator.verdict.history import Object
-from simulator.verdict.queries import MODE, World, anchors, annotation, lane_key, policies_of
+from simulator.verdict.queries import (
+    MODE,
+    World,
+    anchors,
+    annotation,
+    lane_key,
+    of_pool,
+    policies_of,
+)
 from simulator.verdict.times import parse_duration
 
 _DEFAULTS = {
@@ -29,7 +37,16 @@ def specs_over(world: World, pool: str) -> list[Object]:
 def parallelism(world: World, pool: str) -> int:
     """Return how many rotations may be in progress at the same time."""
     surging = (spec for spec in specs_over(world, pool) if spec.get("strategy") != "Recreate")
-    return max((int(spec.get("surge", {}).get("parallelism", 1)) for spec in surging), default=1)
+    asked = [spec.get("surge", {}).get("parallelism", 1) for spec in surging]
+    nodes = len(list(of_pool(world, "NodeClaim", pool)))
+    lanes = (nodes * int(each[:-1]) // 100 if isinstance(each, str) else each for each in asked)
+    return max((1, *lanes))
+
+
+def unavailable_percent(world: World, pool: str) -> int:
+    """Return the percentage of a Deployment that may be on nodes in rotation, or 0 for a single node."""
+    asked = (spec.get("surge", {}).get("maxUnavailable") for spec in specs_over(world, pool))
+    return max((int(each[:-1]) for each in asked if isinstance(each, str)), default=0)
 
 
 def cooldown(world: World, pool: str) -> timedelta:

@@ -240,8 +240,12 @@ class _Window(TypedDict):
     end: _Clock
 
 
+_Percentage = Annotated[str, Field(pattern="^[0-9]{1,3}%$")]
+
+
 class _Surge(TypedDict, total=False):
-    parallelism: int
+    parallelism: int | _Percentage
+    maxUnavailable: int | _Percentage
     cooldownAfter: Annotated[str, AfterValidator(_duration)]
 
 

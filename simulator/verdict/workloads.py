@@ -26,6 +26,7 @@ from simulator.verdict.queries import (
     waiting_drains,
 )
 from simulator.verdict.recovery import REPLICATED, Recoveries
+from simulator.verdict.shares import may_be_shared
 from simulator.verdict.times import SLACK
 
 
@@ -64,6 +65,7 @@ def one_rotation_per_workload(case: Case) -> list[str]:
 
     The other node can belong to any NodePool. A drain that only waits releases the workloads that have left
     its node, once they have recovered. A move counts as the beginning of its node's drain.
+    :func:`shares_are_kept` judges the workloads that a percentage as ``maxUnavailable`` lets rotations share.
     """
     found: list[str] = []
     drains: dict[str, _Drain] = {}
@@ -81,12 +83,18 @@ def one_rotation_per_workload(case: Case) -> list[str]:
             moved = drains.pop(change.name, None)
             pool = label(change.object, POOL_LABEL) or ""
             own = workloads_on(world, node_of(change.object))
+            shared = may_be_shared(world, pool)
+            common = {
+                name: (own & other.workloads)
+                - (shared and shared & may_be_shared(world, other.pool))
+                for name, other in drains.items()
+            }
             found += [
-                f"{change.name} and {name} both evicted Pods of {min(own & other.workloads)} "
+                f"{change.name} and {name} both evicted Pods of {min(common[name])} "
                 + ("at once" if other.gone == inf else f"within {change.at - other.gone:.0f} s")
                 for name, other in drains.items()
                 if pool == case.pool
-                and own & other.workloads
+                and common[name]
                 and change.at - other.gone < (cooldown(world, other.pool) - SLACK).total_seconds()
             ]
             if moved is not None:

@@ -30,6 +30,7 @@ GUARDED: Final[Mapping[str, Callable[[Any, Any], bool]]] = MappingProxyType(
 def broken(released: Any, today: Any, where: str) -> Iterator[str]:
     """A sentence for each thing that is gone or another one."""
     if isinstance(released, dict) and isinstance(today, dict):
+        today = _for_integers(today) if released.get("type") == "integer" else today
         rules = [rule for rule in today.get(RULES, ()) if not _needs_a_new_field(rule, released)]
         today = today | {RULES: rules}
         for name, keeps in GUARDED.items():
@@ -53,6 +54,17 @@ def broken(released: Any, today: Any, where: str) -> Iterator[str]:
 def brief(**members: Any) -> dict[str, Any]:
     """An object without the members that say nothing."""
     return {name: value for name, value in members.items() if value not in (None, [], {})}
+
+
+def _for_integers(field: dict[str, Any]) -> dict[str, Any]:
+    """Return the bounds that a field which also takes a percentage sets for an integer."""
+    rule = r"type\(self\) == int \? self (?:== (\d+)|>= (\d+) && self <= (\d+)) : .*"
+    match = re.fullmatch(rule, " ".join(field.get(RULES, ())))
+    if match is None or len(field[RULES]) > 1 or "type" in field:
+        return field
+    least, most = (each and int(each) for each in match.groups()[1:])
+    bounds = {"values": [match[1]], AT_LEAST: least, AT_MOST: most, RULES: []}
+    return field | {"type": "integer"} | bounds
 
 
 def _widened(pattern: str | None) -> str | None:

@@ -52,6 +52,13 @@ def test_nothing_may_go_or_change(released: Any, today: Any, says: str) -> None:
     assert list(broken(released, today, "it")) == [says]
 
 
+@pytest.mark.parametrize(("most", "is_a_break"), [(49, True), (50, False)])
+def test_a_field_that_gains_percentages_keeps_its_numbers(most: int, *, is_a_break: bool) -> None:
+    released = {"type": "integer", "at least": 1, "at most": 50}
+    rule = f"type(self) == int ? self >= 1 && self <= {most} : self.matches('%')"
+    assert bool(list(broken(released, {"refused unless": [rule]}, "it"))) is is_a_break
+
+
 @pytest.mark.parametrize(("field", "is_a_break"), [("old", True), ("new", False)])
 def test_a_new_rule_may_concern_only_a_new_nested_field(field: str, *, is_a_break: bool) -> None:
     released = {"fields": {"a": {"fields": {"old": 1}}}}

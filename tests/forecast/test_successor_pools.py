@@ -36,6 +36,7 @@ from tests.forecast.test_move_first import moving
 from tests.forecast.test_suggest import drifted, governing, labelled, limited, nodes, suggested
 from tests.forecast.test_suggest_no_worse import follow, specs
 from tests.support.mergepatch import merged
+from tests.support.recommended import RECOMMENDED_SPEC
 
 ARCH = "kubernetes.io/arch"
 ZONE = "topology.kubernetes.io/zone"
@@ -153,7 +154,8 @@ def test_suggest_gives_the_choice_only_to_weighted_or_retired_nodepools(
     after, _ = follow([*pools, *NODES])
     surges = {name: specs(after)[own]["surge"] for name, own in governing(*after).items()}
     assert "successorNodePools" not in surges.pop("new", {})
-    assert all(each == ANY_POOL["spec"]["surge"] for each in surges.values())
+    expected = RECOMMENDED_SPEC["surge"] | ANY_POOL["spec"]["surge"]
+    assert all(each == expected for each in surges.values())
     assert "api" in surges
     assert specs(after, "NodePool")["api"].get("limits") == pools[0]["spec"].get("limits")
     assert not findings(*after)

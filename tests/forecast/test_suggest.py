@@ -206,7 +206,7 @@ def test_limits_decide_between_surge_recreate_and_a_higher_limit(
 def test_a_short_life_gets_one_chance_or_no_policy_and_weakens_no_other_pool() -> None:
     world = [pool(), pool("brief", life="60h"), pool("tiny", life="12h")]
     result = suggested(*world)
-    wanted = {"api": "suggested", "brief": "suggested-2"}
+    wanted = {"api": "suggested", "brief": "suggested-brief"}
     assert governing(*with_changes(result, world), *result["policies"]) == wanted
     assert settings(result) == [{}, {"minRotationChances": 1}]
     assert "tiny" not in str(result["nodePoolChanges"])

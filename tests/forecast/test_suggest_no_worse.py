@@ -105,7 +105,7 @@ def test_pools_that_are_left_out_stay_as_they_are(flags: str, existing: list[Obj
     world = [*existing, pool(), pool("web"), pool("db"), node("a", "1h", of="db"), stale]
     after, said = follow(world, flags := f"{flags} --days Mon-Fri")
     kept = {"db": "nightly", "ci": "nightly"} if existing else {}
-    assert governing(*after) == {"api": "suggested-2", "web": "suggested-2"} | kept
+    assert governing(*after) == dict.fromkeys(("api", "web"), "suggested-api-web") | kept
     assert all(each in after for each in (*existing, stale, pool("db")))
     assert "no node of NodePools api, web will expire" in said
     assert run(f"suggest {flags}", *world).exit_code == 0

@@ -389,6 +389,7 @@ def test_a_whole_budget() -> None:
         enough_healthy=True,
         always_evicts_unhealthy=True,
         expected=3,
+        spare=1,
         min_percentage=50,
     )
 

@@ -199,6 +199,8 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
         "spec.maxAge",
         "spec.drift.soak",
         "spec.drift.deadline",
+        "spec.surge.maxUnavailable",
+        "spec.surge.parallelism",
         "spec.surge.readyTimeout",
         "spec.surge.cooldownAfter",
         "spec.surge.failurePause",

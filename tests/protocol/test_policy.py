@@ -163,6 +163,37 @@ def test_a_bad_policy_is_broken_at_the_field(case: Case) -> None:
     assert found[case.field]
 
 
+_ONE_OR_PERCENTAGE = (
+    'must be 1, without quotes, or a percentage from "1%" to "100%"'
+    " (a number of nodes belongs in surge.parallelism)"
+)
+
+
+@pytest.mark.parametrize("field", ["parallelism", "maxUnavailable"])
+@pytest.mark.parametrize("value", ["0%", "101%", "2.5%", "10", "10 %", "-1%", 0, 51, 0.1])
+def test_a_bad_share_is_refused_with_its_value(field: str, value: object) -> None:
+    (message,) = wrong(policy(surge={field: value})).values()
+    assert message.endswith(f"but is {value!r}.")
+    assert '"1%" to "100%"' in message
+
+
+@pytest.mark.parametrize(
+    ("value", "nodes", "lanes"),
+    [
+        ("10%", 0, 1),
+        ("10%", 19, 1),
+        ("10%", 209, 20),
+        ("10%", 900, 50),
+        ("100%", 7, 7),
+        (3, 900, 3),
+    ],
+)
+def test_a_percentage_of_the_nodes_is_rounded_down(value: object, nodes: int, lanes: int) -> None:
+    parsed = parse_policy(policy(surge={"parallelism": value}))
+    assert isinstance(parsed, Policy)
+    assert parsed.for_nodes(nodes).parallelism == lanes
+
+
 def test_all_problems_are_collected() -> None:
     value = policy(
         maintenanceWindows=[
@@ -194,7 +225,7 @@ def test_all_problems_are_collected() -> None:
         ),
         "spec.surge.readyTimeout": "must be a duration greater than zero, such as 15m, but is '0s'.",
         "spec.surge.retryBackoff": "must be a duration such as 15m or 1h30m, but is 'soon'.",
-        "spec.surge.maxUnavailable": "must be 1, but is 2.",
+        "spec.surge.maxUnavailable": f"{_ONE_OR_PERCENTAGE}, but is 2.",
         "spec.prePull.failurePolicy": "must be 'Ignore' or 'Fail', but is 'fail'. Write Fail.",
         "spec.suspend": "must be true or false, but is 'yes'. Write true without quotes.",
         "spec.exclusions[0].end": "is required, but is missing.",
@@ -295,7 +326,7 @@ def test_one_is_no_truth_and_nothing_is_no_number() -> None:
     value = policy(surge={"maxUnavailable": True}, prePull={"enabled": 0}, suspend=0)
     assert wrong(value) == {
         "spec.suspend": "must be true or false, but is 0. Write false.",
-        "spec.surge.maxUnavailable": "must be a whole number, but is true.",
+        "spec.surge.maxUnavailable": f"{_ONE_OR_PERCENTAGE}, but is true.",
         "spec.prePull.enabled": "must be true or false, but is 0. Write false.",
     }
 

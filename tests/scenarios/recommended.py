@@ -43,6 +43,10 @@ def recommended_policy(pool: str, now: datetime) -> Object:
         "rotateAhead": True,
         "rotateDrifted": True,
         "manageBudgets": True,
-        "surge": {"matchNodeRequirements": {"required": ["kubernetes.io/arch"]}},
+        "surge": {
+            "parallelism": "10%",
+            "maxUnavailable": "10%",
+            "matchNodeRequirements": {"required": ["kubernetes.io/arch"]},
+        },
     }
     return policy(pool) | {"spec": spec}

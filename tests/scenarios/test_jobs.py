@@ -101,3 +101,21 @@ def test_an_endless_job_does_not_keep_the_other_nodes_from_closing(stage: Pools)
     stage.api.delete("Job", "pa-job", NAMESPACE)
     stage.pause(2 * MINUTE)
     assert endless in _rotated(stage)
+
+
+def test_the_warning_names_the_limit_that_lets_idle_runners_stay_on_open_nodes(
+    stage: Pools,
+) -> None:
+    world = stage.pool()
+    runners = job("pa", "2500m")
+    runners["spec"]["parallelism"] = 3
+    stage.api.apply_objects(runners)
+    stage.pause(MINUTE)
+    assert len(world.claims()) == 3
+    end = f"{stage.now() + timedelta(minutes=10):%H:%M}"
+    stage.rotate(maintenanceWindows=[ALWAYS_OPEN | {"end": end}])
+    stage.pause(12 * MINUTE)
+
+    warnings = stage.told(names.WINDOW_MISSED)
+    assert len(_closed(stage)) == 1
+    assert sorted("jobs.maxClosedNodes" in each for each in warnings) == [False, True, True]

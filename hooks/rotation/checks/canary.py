@@ -25,6 +25,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.move.terms import slow_anywhere
+from hooks.rotation.state.sharing import ready_before_other_drains
 from hooks.rotation.state.workloads import workload_key
 
 
@@ -45,6 +46,8 @@ def plan_verification(
     workloads = tuple(count_before_drain(reader, claim.node_name, policy.safety, obs.now))
     if not workloads and not departures:
         return None
+    awaited = ready_before_other_drains(reader, policy, claim.name)
+    workloads = tuple(each.awaiting(awaited.get(each.identity, 0)) for each in workloads)
     revision = expected_revision(obs) if successor is None else successor.revision
     proven = proven_at(reader, obs.all_claims, revision, policy.safety, obs.now, first=claim.name)
     unproven = proven is None or proven > obs.now

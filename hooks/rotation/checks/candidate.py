@@ -331,7 +331,9 @@ class Candidate:
 
         A workload is a group of Pods that share a controller or a PodDisruptionBudget.
         """
-        return workloads_to_reserve(self.reader, self.situation.pool, self.claim)
+        return workloads_to_reserve(
+            self.reader, self.situation.pool, self.claim, self.situation.policy
+        )
 
     @property
     def moves_first(self) -> bool:

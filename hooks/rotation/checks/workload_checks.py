@@ -11,10 +11,16 @@ from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.model.shares import shares_in
 from hooks.rotation.policy.schedule import (
     DEFAULT_PROVISIONING_ESTIMATE,
 )
-from hooks.rotation.state.workloads import find_overlapping_reservation, find_pool_with_priority
+from hooks.rotation.state.sharing import recounted
+from hooks.rotation.state.workloads import (
+    WorkloadReservation,
+    find_overlapping_reservation,
+    find_pool_with_priority,
+)
 from hooks.rotation.successor.size_class import may_take_each_others_node
 
 
@@ -25,13 +31,32 @@ def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
     if not wanted:
         return None
     # A finished rotation still blocks until its policy's `cooldownAfter` has passed.
-    other = find_overlapping_reservation(
-        reservations.in_pool, wanted
-    ) or find_overlapping_reservation(reservations.elsewhere, wanted)
+    other = find_overlapping_reservation(reservations.in_pool, wanted)
+    if other is None and reservations.elsewhere:
+        other = find_overlapping_reservation(reservations.in_pool + reservations.elsewhere, wanted)
+    return _wait_for(other, candidate.situation.now)
+
+
+def shares_still_have_room(candidate: Candidate) -> StartBlocker | None:
+    """Repeat :func:`workloads_not_reserved` with the Pods that the other rotations' nodes have by now.
+
+    A node takes Pods until it is cordoned. Counting them takes reads, so only the selected node does it.
+    """
+    if not shares_in(candidate.workloads):
+        return None
+    situation = candidate.situation
+    others = [
+        recounted(candidate.reader, each, situation.obs.policies)
+        for each in candidate.reservations.in_pool + candidate.reservations.elsewhere
+    ]
+    return _wait_for(find_overlapping_reservation(others, candidate.workloads), situation.now)
+
+
+def _wait_for(other: WorkloadReservation | None, now: datetime) -> StartBlocker | None:
     if other is None:
         return None
     if other.until is None:
-        return polled(Reason.WORKLOAD_BUSY, candidate.situation.now + POLL_DELAY, other.message)
+        return polled(Reason.WORKLOAD_BUSY, now + POLL_DELAY, other.message)
     return StartBlocker(Reason.WORKLOAD_BUSY, other.until, other.message)
 
 

@@ -369,6 +369,8 @@ class Budget:
     """Whether the PDB would allow no eviction even if all of its Pods were healthy."""
     expected: int = 0
     """The total number of Pods that the PDB counts (``status.expectedPods``)."""
+    spare: int = 0
+    """The number of evictions that the PDB would allow if all of its Pods were healthy."""
     min_pods: int = 0
     """The value of ``spec.minAvailable`` if that is a number, and otherwise 0."""
     min_percentage: int = 0

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -11,6 +11,7 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.holds import HoldQuery
 from hooks.rotation.model.images import PrePull
+from hooks.rotation.model.lane import MAX_LANES
 from hooks.rotation.model.selectors import Selector
 
 
@@ -125,6 +126,11 @@ class Policy:
     cordon: Cordon | None = None
     """None if ``surge.cordon`` is unset. Only the cordon of a node with a primary is then delayed."""
     parallelism: int = 1
+    """How many rotations run at once in a NodePool. For a percentage, :meth:`for_nodes` computes it."""
+    parallelism_percent: int = 0
+    """``surge.parallelism`` if that is a percentage, and otherwise 0."""
+    unavailable_percent: int = 0
+    """``surge.maxUnavailable`` if that is a percentage. With 0, a workload is on one node in rotation."""
     recreate: bool = False
     move_first: bool = False
     """Whether a surge moves the Pods before it deletes the old node (``strategy: MoveFirst``)."""
@@ -139,6 +145,17 @@ class Policy:
     """The settings of the pre-pull, or None if it is not enabled."""
     jobs: Jobs | None = DEFAULT_JOBS
     """The settings of the wait for Jobs, or None if rotations do not wait."""
+
+    def for_nodes(self, count: int) -> Policy:
+        """Return the policy with the ``parallelism`` of a NodePool that has ``count`` nodes."""
+        if not self.parallelism_percent:
+            return self
+        lanes = min(max(count * self.parallelism_percent // 100, 1), MAX_LANES)
+        return replace(self, parallelism=lanes)
+
+    def with_parallelism(self, lanes: int) -> Policy:
+        """Return the policy with a number as its ``surge.parallelism``."""
+        return replace(self, parallelism=lanes, parallelism_percent=0)
 
     @property
     def is_auto(self) -> bool:

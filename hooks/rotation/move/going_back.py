@@ -94,8 +94,9 @@ def nodes_to_avoid(
         if (old.drifted and not claim.drifted) or claim.pool != old.pool:
             closed.append(claim.node_name)
     if any(v.sign.may_lack_the_image for each in returning for v in failed_pods(each)):
-        # Only the old node is known to have the image.
-        closed += (claim.node_name for claim in newest_first)
+        # Only the old node is known to have the image. But the Pods of several moves need all their nodes.
+        others_may_have_it = all(each.is_shared for each in returning)
+        closed += (c.node_name for c in newest_first if not (others_may_have_it and c.move))
     others = [name for name in dict.fromkeys(closed) if name and name != old.node_name]
     return tuple(others[:MAX_CLOSED_NODES])
 

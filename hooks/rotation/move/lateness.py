@@ -48,7 +48,7 @@ def with_outcome(
     if move.is_advancing and (lacks_a_lock or lacks_quota):
         return overlap.stopping_first(reader, workload, now)
     if is_late:
-        return _outcome_of_late(reader, workload, now)
+        return _outcome_of_late(reader, workload, move, now)
     return _outcome_of_abort(workload, move, now)
 
 
@@ -81,17 +81,22 @@ def _is_late(workload: Progress, timeout: timedelta, now: datetime) -> bool:
     return waited > allowed + seconds(record.time_to_stop)
 
 
-def _outcome_of_late(reader: Reader, late: Progress, now: datetime) -> Progress:
+def _outcome_of_late(reader: Reader, late: Progress, move: MoveState, now: datetime) -> Progress:
     record = late.record
+    # Each move of the workload sees the same Pod fail. Only one may count it as evidence against its node.
+    is_elsewhere = late.is_shared and all(v.pod.node_name != move.successor for v in late.unhealthy)
+    if is_elsewhere and record.left and record.left >= record.pods:
+        # This move has evicted none of the Pods, so it has nothing to take back.
+        return replace(late, record=replace(record, is_given_up=True))
     if late.returnable:
         worst = min(late.returnable, key=lambda each: (not each.is_failing, each.deadline))
         # A second Pod can fail because the old Pod, which still runs, has a lock.
         may_lack_a_lock = not late.missing and worst.sign in {Sign.NOT_READY, Sign.CRASHING}
-        is_in_doubt = may_lack_a_lock and worst.cause is Cause.REVISION
+        is_in_doubt = (may_lack_a_lock or is_elsewhere) and worst.cause is Cause.REVISION
         return _failed(late, worst.sign, Cause.UNKNOWN if is_in_doubt else worst.cause, now)
     if late.unhealthy:
         return replace(late, record=replace(record, is_given_up=True))
-    if len(late.healthy) < record.pods - record.left:
+    if len(late.healthy) < record.pods - record.left or (late.is_shared and late.unseen):
         # A controller reports why it cannot create a Pod, such as a quota.
         is_explained = bool(quote_cause(reader, record.workload, ()))
         return _failed(late, Sign.NO_STATUS, Cause.WORKLOAD if is_explained else Cause.UNKNOWN, now)

@@ -14,9 +14,10 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Jobs, OnLastChance, Policy
+from hooks.rotation.model.shares import reserved_whole
 from hooks.rotation.policy.capacity import Demand, FreeLane, earliest_starts, latest_starts
 from hooks.rotation.policy.due import OrderKey, is_requested, order_key, rotates_for_drift
-from hooks.rotation.policy.last_chance import Queued, last_chances, time_in_lane
+from hooks.rotation.policy.last_chance import Queued, last_chances, taking_turns, time_in_lane
 from hooks.rotation.policy.loads import shared_workloads
 from hooks.rotation.policy.schedule import (
     deadline,
@@ -152,7 +153,7 @@ class Backlog:
         relevant = [load for load in loads if self._changes_the_plan(load)]
         if not relevant:
             return self
-        relevant = _with_evictable_marked(relevant)
+        relevant = _with_evictable_marked(taking_turns(relevant))
         backlog = self.with_slow_drains(relevant)
         backlog = backlog.postponed_to_last_chance(relevant)
         return backlog.ordered_by_shared_workloads(relevant)
@@ -267,7 +268,8 @@ def free_lanes(
             expected = expected_rotation_time(policy, claim.termination_grace_period)
             end = max(now, _after(claim.started_at or now, expected))
         at = max(now, paused, _after(pool.freeze, ZERO), _after(end, policy.cooldown_after))
-        free.append(FreeLane(at, lane.workloads if lane.anchor else lane.last_workloads))
+        reserved = lane.workloads if lane.anchor else lane.last_workloads
+        free.append(FreeLane(at, reserved_whole(reserved)))
     return free
 
 

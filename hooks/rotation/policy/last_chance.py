@@ -8,13 +8,14 @@ deadline never has a last chance.
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import OnLastChance, Policy
+from hooks.rotation.model.shares import in_turns
 from hooks.rotation.policy.calendar import MIN_OPEN_TIME, Calendar, calendar_of
 from hooks.rotation.policy.capacity import Demand, latest_starts
 from hooks.rotation.policy.due import OrderKey, order_key
@@ -41,6 +42,15 @@ class Queued:
     """Whether nothing refuses the eviction of a skipped node's Pods, so that the drain is not slow."""
     not_before: datetime = ALWAYS
     """The time before which the node has no last chance. See :func:`first_forced_start`."""
+
+
+def taking_turns(queue: Sequence[Queued]) -> list[Queued]:
+    """Return the queue with its shared workloads in the form that :mod:`.capacity` can schedule."""
+    turns = in_turns(each.workloads for each in queue)
+    return [
+        each if own is each.workloads else replace(each, workloads=own)
+        for each, own in zip(queue, turns, strict=True)
+    ]
 
 
 def first_forced_start(policy: Policy, claim: Claim, allowed: datetime, now: datetime) -> datetime:
@@ -102,7 +112,7 @@ def last_chances(
             time_in_lane(policy, each),
             workloads=each.workloads,
         )
-        for each in sorted(waiting.values(), key=urgency)
+        for each in taking_turns(sorted(waiting.values(), key=urgency))
         if (latest := lasts[each.claim.name]) < calendar.end and each.not_before < NEVER
     ]
     until = max((lasts[each.name] for each in demands), default=now)

@@ -10,6 +10,7 @@ from math import ceil
 from typing import Final
 
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.shares import hashes_in, shares_in, with_shares
 from hooks.rotation.policy.last_chance import Queued
 
 _MOST_URGENT: Final = 25
@@ -37,7 +38,7 @@ def loads_of(claims: Sequence[Claim], known: Mapping[str, Queued]) -> list[Queue
         if load is None:
             continue
         loads.append(load)
-        assumed = load.workloads & shared
+        assumed = with_shares(hashes_in(load.workloads) & shared, shares_in(load.workloads))
         for following in claims[position + 1 : position + distance]:
             if following.name in known:
                 break

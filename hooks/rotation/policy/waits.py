@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum, auto
+from itertools import pairwise
 from typing import Final, TypeAlias
 
 from hooks.rotation.model.blame import blame, returns_against_the_revision, witnesses_of
@@ -93,14 +94,22 @@ def wait_after_returns(
     """
     latest = returns[-1].at
     until = window_over(latest)
-    earliest = add_clamped(latest, backoff(policy, len(_of_latest_window(window_over, returns))))
+    attempts = _one_for_each_attempt(policy, returns)
+    earliest = add_clamped(latest, backoff(policy, len(_of_latest_window(window_over, attempts))))
     # An outage for the workload's own fault would only be repeated, even in a last window.
     if any(each.is_outage and each.points_to is Cause.WORKLOAD for each in returns[-1].failures):
         earliest = max(earliest, until)
-    counted = [each for each in returns if latest < deadline or each.at >= deadline]
+    counted = [each for each in attempts if latest < deadline or each.at >= deadline]
     if len(counted) > 1:
         until = _next_week(window_over, latest)
     return Wait(scope, until, earliest, returns)
+
+
+def _one_for_each_attempt(policy: Policy, returns: Sequence[Return]) -> list[Return]:
+    """Return the last return of each attempt. Moves that share a workload go back together."""
+    pause = backoff(policy, 1)
+    earlier = (a for a, b in pairwise(returns) if a.claim == b.claim or b.at - a.at >= pause)
+    return [*earlier, returns[-1]]
 
 
 def waits_of_the_nodepool(policy: Policy, window_over: WindowOver, pool: Pool) -> Iterator[Wait]:

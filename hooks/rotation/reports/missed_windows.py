@@ -23,7 +23,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Notice
-from hooks.rotation.policy.backlog import time_to_delete
+from hooks.rotation.policy.backlog import max_closed_nodes, time_to_delete
 from hooks.rotation.policy.due import is_due, mode_for, order_key
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import event_about, event_name, with_period
@@ -185,11 +185,29 @@ def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | No
         f"NodeClaim {claim.name} was due, but was not rotated in the maintenance window that closed at "
         f"{format_timestamp(closed)}. {outlook} {_describe(then, blocker)}"
     )
+    remark = _remark_on_closing(view, then, claim) if blocker and blocker.awaits_jobs else ""
+    note += remark
     name = _event_name(claim, closed)
     if _has_missed_last_window(then, claim):
         return event_about(claim, name, names.WINDOW_MISSED, note, view.now, LAST_WINDOW)
     event = event_about(claim, name, names.WINDOW_MISSED, note, view.now)
-    return replace(event, topic=_topic(then, claim, blocker))
+    # No earlier Warning about the node's Jobs has the remark.
+    return replace(event, topic=_topic(then, claim, None if remark else blocker))
+
+
+def _remark_on_closing(view: View, then: Situation, claim: Claim) -> str:
+    """Return sentences if only ``maxClosedNodes`` lets further Jobs come to the node, and else ""."""
+    closed = [node.name for node in view.obs.nodes if node.closed and node.closed_for is None]
+    jobs = then.policy.jobs
+    if jobs is None or claim.node_name in closed:
+        return ""
+    limit = max_closed_nodes(jobs, len(view.obs.claims))
+    if len(closed) < limit:
+        return ""
+    return (
+        f" The node still takes new Jobs, because jobs.maxClosedNodes lets only {limit} node(s) be closed."
+        " Raise it to empty more nodes at once."
+    )
 
 
 def _topic(then: Situation, claim: Claim, blocker: StartBlocker | None) -> str:

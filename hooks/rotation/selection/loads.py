@@ -57,7 +57,7 @@ class LoadReader:
             if policy.move_first and not situation.pool.move_problem:
                 released = released_pods(reader, policy.safety, claim, situation.now)
             held = describe_held_pods(reader, policy.safety, claim, released)
-            workloads = workloads_on(reader, claim.node_name)
+            workloads = workloads_on(reader, claim.node_name, policy.unavailable_percent)
         except ReadTimeoutError:
             raise
         except ReadError:

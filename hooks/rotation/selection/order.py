@@ -19,6 +19,7 @@ from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.shares import reserved_whole
 from hooks.rotation.policy.capacity import Priority
 from hooks.rotation.policy.schedule import multiply_duration
 from hooks.rotation.policy.timetable import last_start
@@ -92,12 +93,13 @@ def widest_workloads_first(
     """
     nodes: defaultdict[str, tuple[str, ...]] = defaultdict(tuple)
     for name, on_node in workloads.items():
-        for workload in on_node:
+        for workload in reserved_whole(on_node):
             nodes[workload] += (name,)
 
     def widths(claim: Claim) -> list[int]:
         # Workloads on the same nodes, such as a Deployment and its PodDisruptionBudget, count once.
-        return sorted(map(len, {nodes[each] for each in workloads[claim.name]}), reverse=True)
+        own = reserved_whole(workloads[claim.name])
+        return sorted(map(len, {nodes[each] for each in own}), reverse=True)
 
     reordered = iter(sorted((c for c in queue if c.name in workloads), key=widths, reverse=True))
     return [next(reordered) if claim.name in workloads else claim for claim in queue]

@@ -27,6 +27,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import OnLastChance
 from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.shares import behind
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.selection.ahead import waits_before_it_is_due, with_reserves
@@ -171,7 +172,7 @@ class Search(ABC):
     def _workload_blocker(self, candidate: Candidate) -> StartBlocker | None:
         first = self._first_waiting
         if first and self._situation.policy.parallelism > 1 and first & candidate.workloads:
-            candidate = candidate.knowing(first | candidate.workloads, candidate.size)
+            candidate = candidate.knowing(behind(first, candidate.workloads), candidate.size)
         return candidate_blocker(candidate, WORKLOAD_CHECKS)
 
     def _reserve(self, claim: Claim, workloads: frozenset[str], *, unhurried: bool) -> None:

@@ -16,6 +16,7 @@ from hooks.rotation.model.durations import elapsed, format_go_duration, format_t
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, Lane, Mode, lane_key, working_lanes
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.shares import merged
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import reserved_until
@@ -72,9 +73,8 @@ def reserve_workloads(lane: Lane, workloads: frozenset[str]) -> Changes:
     # The hashes are added to those that this rotation has already recorded. If no hash is new, nothing needs
     # to change.
     recorded = lane.workloads if lane.anchor is not None else frozenset()
-    return (
-        {} if workloads <= recorded else {names.WORKLOADS: ",".join(sorted(workloads | recorded))}
-    )
+    reserved = merged(workloads, recorded)
+    return {} if reserved == recorded else {names.WORKLOADS: ",".join(sorted(reserved))}
 
 
 def begin_verification(lane: Lane, now: datetime) -> Changes:

@@ -18,8 +18,9 @@ from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.writes import DeleteRotatedClaim
-from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.state.pool_size import governance_of
 from hooks.rotation.state.records import protecting_claims
 from hooks.rotation.successor.placeholder import placeholder_name_for
 
@@ -65,7 +66,7 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
 
     If the RotationPolicy allows more parallel rotations than are running, the list ends with a free lane.
     """
-    policy = resolve_governance(obs.policies, obs.pool.labels).policy
+    policy = governance_of(obs).policy
     # Rotations in progress come first, beginning with those that are about to delete their old node.
     lanes = sorted(obs.pool.active_lanes, key=lambda lane: not _is_ready_to_delete(obs, lane))
     if free := free_lane(obs.pool.lanes, 1 if policy is None else policy.parallelism):
@@ -109,7 +110,7 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
     """Return whether the sync must respond to Metacontroller before it processes any further rotation.
 
     This is true if ``decision`` deletes the old node while a placeholder Pod still occupies the new node,
-    or if it begins a move.
+    if it begins a move, or if it deletes a node that shares a workload with other rotations.
     """
     # The other lanes must see the move before they decide, so that they give it a head start.
     if decision.step is Step.BEGIN_MOVE:
@@ -117,6 +118,9 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
     # If the hook server fails to delete the placeholder Pod, Metacontroller does it after the response, which
     # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
     # preempt the placeholder Pod of any rotation, and Karpenter would provision an extra node.
-    return _is_ready_to_delete(turn, turn.lane) and any(
+    is_pressing = _is_ready_to_delete(turn, turn.lane)
+    # Moves that share a workload end together, and the guard of each deletion reads all its Pods anew.
+    is_costly = bool(shares_in(turn.lane.workloads))
+    return (is_pressing or is_costly) and any(
         isinstance(write, DeleteRotatedClaim) for write in decision.writes
     )

@@ -4,6 +4,8 @@ A workload is a Pod's controller (such as a Deployment), a PodDisruptionBudget, 
 quorum (see :mod:`hooks.rotation.health.groups`). Each rotation lists the
 workloads of its old node in an annotation on the NodePool. Another rotation that would disrupt one of those
 workloads waits until the first rotation has ended, its workloads have recovered, and its cooldown is over.
+With a percentage as ``surge.maxUnavailable``, it reserves only its share of a stateless workload (see
+:mod:`hooks.rotation.model.shares`).
 
 If nodes of two NodePools share a workload, the node that expires first is rotated first.
 """
@@ -11,22 +13,35 @@ If nodes of two NodePools share a workload, the node that expires first is rotat
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from hashlib import sha256
 from typing import Final
 
 from hooks import names
-from hooks.rotation.health.controllers import ROLLOUT_HASH_LABEL, read_title, workloads_of_pods
+from hooks.rotation.health.controllers import (
+    ROLLOUT_HASH_LABEL,
+    belongs_to,
+    read_title,
+    workload_of,
+    workloads_of_pods,
+)
 from hooks.rotation.health.groups import group_labels, repelled_pods
 from hooks.rotation.model.decision import POLL_DELAY
-from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
+from hooks.rotation.model.durations import NEVER, add_clamped, format_timestamp, parse_timestamp
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError, budgets_of
+from hooks.rotation.model.shares import (
+    Share,
+    reserved_whole,
+    shares_in,
+    with_shares,
+    without_room,
+)
 from hooks.rotation.model.verification import Recovering, phase_of
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
@@ -48,6 +63,8 @@ class WorkloadReservation:
     # None while the rotation is in progress. Afterwards, the end of the cooldown (the pause after a
     # rotation), during which other rotations still have to wait.
     until: datetime | None = None
+    fills_share: bool = False
+    """Whether the rotation is in the way only together with others, whose Pods add up to a limit."""
 
     def blocks_deletion_by(self, pool: str, other: Lane) -> bool:
         """Return whether lane ``other`` of the NodePool must wait for this rotation before its delete."""
@@ -65,6 +82,11 @@ class WorkloadReservation:
     @property
     def message(self) -> str:
         """The sentence that explains why a node has to wait for this rotation."""
+        if self.fills_share:
+            return (
+                "The rotation waits, because a workload on this node already has as many Pods on nodes in"
+                " rotation as surge.maxUnavailable or its PodDisruptionBudget allows"
+            )
         rotating = f"NodeClaim {self.lane.anchor}, which is being rotated"
         other = rotating if self.until is None else "the most recently rotated node"
         return (
@@ -83,7 +105,7 @@ def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[st
     for pod in pods:
         if is_disrupted(pod):
             workloads |= {
-                f"{pod.namespace}/budget/{b.name}" for b in budgets if pdb_selects_pod(b, pod)
+                _budget(budget, pod) for budget in budgets if pdb_selects_pod(budget, pod)
             }
             workloads |= {_controller(pod)} if pod.controller_kind else set()
             workloads |= {_group(pod, labels) for labels in group_labels(pod)}
@@ -94,6 +116,10 @@ def workload_key(pod: Pod) -> str:
     """Return the hash in :func:`workloads_of` of the Pod's group, or else that of its controller."""
     group = next(group_labels(pod), None)
     return _short_hash(_controller(pod) if group is None else _group(pod, group))
+
+
+def _budget(budget: Budget, pod: Pod) -> str:
+    return f"{pod.namespace}/budget/{budget.name}"
 
 
 def _group(pod: Pod, labels: tuple[tuple[str, str], ...]) -> str:
@@ -112,26 +138,71 @@ def _controller(pod: Pod) -> str:
     return f"{pod.namespace}/{pod.controller_kind}/{name}"
 
 
-def workloads_on(reader: Reader, node: str) -> frozenset[str]:
-    """Return hashes that identify the controllers and PodDisruptionBudgets of the named Node's Pods."""
-    return _workloads_with(reader, reader.pods_on(node))
+def workloads_on(reader: Reader, node: str, percent: int = 0) -> frozenset[str]:
+    """Return hashes that identify the controllers and PodDisruptionBudgets of the named Node's Pods.
+
+    ``percent`` is the policy's ``unavailable_percent``.
+    """
+    return _workloads_with(reader, reader.pods_on(node), percent)
 
 
-def workloads_to_reserve(reader: Reader, pool: Pool, claim: Claim) -> frozenset[str]:
+def workloads_to_reserve(
+    reader: Reader, pool: Pool, claim: Claim, policy: Policy | None
+) -> frozenset[str]:
     """Return the workloads that a rotation of the NodePool's NodeClaim disrupts."""
-    pods = reader.pods_on(claim.node_name)
+    pods: Iterable[Pod] = reader.pods_on(claim.node_name)
     # A dead Pod loses nothing. Its PDB can block one drain for hours, which must not delay other repairs.
     if claim.name in pool.broken_nodes:
-        return _workloads_with(reader, (pod for pod in pods if pod.ready))
-    return _workloads_with(reader, pods)
+        pods = (pod for pod in pods if pod.ready)
+    return _workloads_with(reader, pods, 0 if policy is None else policy.unavailable_percent)
 
 
-def _workloads_with(reader: Reader, on_node: Iterable[Pod]) -> frozenset[str]:
+def _workloads_with(reader: Reader, on_node: Iterable[Pod], percent: int) -> frozenset[str]:
     pods = [pod for pod in on_node if is_disrupted(pod)]
+    budgets = budgets_of(reader, pods)
     # No label is common to Pods that repel each other, so the node also reserves the others' controllers.
     repelled = (other for pod in pods for other in repelled_pods(reader, pod))
-    reserved = workloads_of(pods, budgets_of(reader, pods)) | workloads_of(repelled, ())
-    return reserved | frozenset(map(_short_hash, _owners_of_replica_sets(reader, pods)))
+    reserved = workloads_of(pods, budgets) | workloads_of(repelled, ())
+    reserved |= frozenset(map(_short_hash, _owners_of_replica_sets(reader, pods)))
+    return with_shares(reserved, _shares(reader, pods, budgets, percent)) if percent else reserved
+
+
+def _shares(
+    reader: Reader, pods: Sequence[Pod], budgets: Sequence[Budget], percent: int
+) -> dict[str, Share]:
+    """Return the part that the Pods are of each of their controllers and PodDisruptionBudgets."""
+    limits: dict[str, list[int]] = {}
+    for pod in pods:
+        limit = _stateless_replicas(reader, pod) * percent // 100
+        for name in {_controller(pod), *_owners_of_replica_sets(reader, (pod,))}:
+            limits.setdefault(name, []).append(limit)
+        for budget in (budget for budget in budgets if pdb_selects_pod(budget, pod)):
+            is_usable = limit and not (budget.stale or budget.never_allows)
+            limits.setdefault(_budget(budget, pod), []).append(budget.spare if is_usable else 0)
+    return {_short_hash(name): Share(len(each), min(each)) for name, each in limits.items()}
+
+
+def _stateless_replicas(reader: Reader, pod: Pod) -> int:
+    """Return how many Pods the Pod's workload wants, or 0 if it may have state or its size is unknown."""
+    workload = workload_of(pod)
+    if workload is None or pod.controller_kind != "ReplicaSet" or not pod.has_builtin_controller:
+        return 0
+    # A Deployment that only keeps its own Pods apart is no group.
+    if any(group_labels(pod)) or not all(
+        belongs_to(p, workload) for p in repelled_pods(reader, pod)
+    ):
+        return 0
+    try:
+        deployment = workload.kind == "Deployment" and reader.controller(*workload.identity)
+        # The size of another owner, such as an Argo Rollout, is at least that of one of its ReplicaSets.
+        controller = deployment or reader.controller(
+            pod.namespace, "ReplicaSet", pod.controller_name
+        )
+    except ReadTimeoutError:
+        raise
+    except ReadError:
+        return 0
+    return 0 if controller is None else controller.wanted
 
 
 def _owners_of_replica_sets(reader: Reader, pods: Iterable[Pod]) -> Iterator[str]:
@@ -195,7 +266,7 @@ def reservations_of(
             # Node.
             claim = None if lane.workloads else reader.claim(lane.anchor)
             workloads = (
-                lane.reserved if claim is None else workloads_to_reserve(reader, pool, claim)
+                lane.reserved if claim is None else workloads_to_reserve(reader, pool, claim, None)
             )
             reservations.append(WorkloadReservation(pool.name, lane, workloads))
         elif lane.last_workloads and (until := reserved_until(lane, policy, now)):
@@ -224,14 +295,26 @@ def reserved_until(lane: Lane, policy: Policy | None, now: datetime) -> datetime
     return None
 
 
+def reservations_in_the_way(
+    reservations: Sequence[WorkloadReservation], workloads: frozenset[str]
+) -> Iterator[WorkloadReservation]:
+    """Yield the rotations that leave no room for one of ``workloads``. The first is the one to wait for."""
+    whole = reserved_whole(workloads)
+    yield from (each for each in reservations if not each.workloads.isdisjoint(whole))
+    if not shares_in(workloads):
+        return
+    full = without_room(workloads, [each.workloads for each in reservations]) - whole
+    sharing = (e for e in reservations if e.workloads.isdisjoint(whole) and e.workloads & full)
+    # The end of any of these rotations may make room.
+    for each in sorted(sharing, key=lambda each: each.until or NEVER):
+        yield replace(each, fills_share=full.isdisjoint(reserved_whole(each.workloads)))
+
+
 def find_overlapping_reservation(
-    reservations: Iterable[WorkloadReservation], workloads: frozenset[str]
+    reservations: Sequence[WorkloadReservation], workloads: frozenset[str]
 ) -> WorkloadReservation | None:
-    """Return the record of the first rotation that evicts Pods of any of ``workloads``, or None."""
-    for reservation in reservations:
-        if not reservation.workloads.isdisjoint(workloads):
-            return reservation
-    return None
+    """Return the record of the rotation for which a node with ``workloads`` has to wait, or None."""
+    return next(reservations_in_the_way(reservations, workloads), None)
 
 
 def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | None:

@@ -93,7 +93,9 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
     recovered = _have_recovered(reader, lane.to_verify)
     # Karpenter evicts at once what it can, so a Pod that is not even Terminating by now is blocked.
     settled = recovered and not any(pod.deleting for pod in pods)
-    reserved = workloads_to_reserve(reader, rotation.pool, claim) if recovered else lane.workloads
+    reserved = (
+        workloads_to_reserve(reader, rotation.pool, claim, policy) if recovered else lane.workloads
+    )
     # Without a successor, only the recovery of the moved Pods shows that the capacity is back.
     overdue = (recovered or rotation.is_surge) and now - since >= policy.safety.recovery_timeout
     if reserved == lane.waiting or not (settled or overdue):

@@ -36,6 +36,7 @@ from hooks.rotation.move_context import MovingRotation, is_last_chance_for_a_loc
 from hooks.rotation.reports.events import attempt_event, with_period
 from hooks.rotation.reports.move_events import move_started_event, stops_first_event
 from hooks.rotation.state.records import to_annotation
+from hooks.rotation.state.sharing import ready_before_other_drains
 from hooks.rotation.steps.deregistration import (
     deregister_during_move,
     return_needed_node,
@@ -76,6 +77,11 @@ def begin_move(rotation: GovernedRotation) -> Decision:
         new_image=new_image,
         can_retry=can_retry,
         is_last_chance=is_last_chance_for_a_lock(rotation, now),
+    )
+    awaited = ready_before_other_drains(reader, rotation.policy, rotation.claim.name)
+    workloads = tuple(
+        replace(each, workload=each.workload.awaiting(awaited.get(each.workload.identity, 0)))
+        for each in workloads
     )
     started = now
     if verification is not None and rotation.departures:

@@ -38,6 +38,7 @@ NOT_FAILURES: Final = frozenset(
         Reason.MOVE_NOT_PERMITTED,
         Reason.NO_LONGER_DUE,
         Reason.ON_HOLD,
+        Reason.WAITING_AFTER_RETURN,
     }
 )
 """The reasons after which the node is tried again without a back-off."""

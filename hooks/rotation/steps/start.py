@@ -13,6 +13,7 @@ from hooks.rotation.checks.failover import primaries_on
 from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.simultaneous_starts import turn_blocker
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
+from hooks.rotation.checks.workload_checks import shares_still_have_room
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.codes import Code, Finding
@@ -46,7 +47,7 @@ from hooks.rotation.state.annotations import (
     reserve_workloads,
 )
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.state.workloads import WorkloadReservation
+from hooks.rotation.state.workloads import WorkloadReservation, find_overlapping_reservation
 from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.shortages import record_shortages
@@ -106,6 +107,8 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
     if changes_the_choice(view.pool, repairs):
         blocker = polled(Reason.OTHER_SURGES_FIRST, view.now + SHORT_RESYNC_DELAY, _REPAIRS_FIRST)
         return replace(_idle(view, blocker, selection), annotations=store_repairs(view, repairs))
+    if full := shares_still_have_room(candidate):
+        return _idle(view, full, selection)
     if turn := fresh_drift_blocker(candidate) or turn_blocker(
         view.obs, view.reader, selection.workloads
     ):
@@ -163,7 +166,8 @@ def give_way(rotation: GovernedRotation) -> Decision:
     # Two NodePools can start conflicting rotations at the same moment. Neither rotation is allowed to
     # continue while the other exists. The NodePool whose name sorts later cancels its rotation, and the
     # other NodePool waits for the cancellation.
-    if rivals and all(_will_give_way(rotation, rival) for rival in rivals):
+    staying = [rival for rival in rivals if not _will_give_way(rotation, rival)]
+    if rivals and find_overlapping_reservation(staying, rotation.lane.workloads) is None:
         return rotation.view.stop(Reason.WORKLOAD_BUSY)
     return Decision(
         Step.GIVE_WAY,

@@ -203,7 +203,8 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     change = record_successor(rotation)
     # Reserve the workloads again, because Pods may have arrived between the start and the cordon.
     reserved = reserve_workloads(
-        rotation.lane, workloads_to_reserve(rotation.reader, rotation.pool, rotation.claim)
+        rotation.lane,
+        workloads_to_reserve(rotation.reader, rotation.pool, rotation.claim, rotation.policy),
     )
     # Count the Ready Pods again too. The successor is known now, which decides whether this is a canary.
     # The request's copy of the successor may still lack its Node's name and its image, so use the one that

@@ -101,7 +101,8 @@ def _settings(policy: Policy) -> Fields:
             "repairOutsideWindows": policy.repairs_outside_windows,
         },
         "surge": {
-            "parallelism": policy.parallelism,
+            "parallelism": _percentage(policy.parallelism_percent) or policy.parallelism,
+            "maxUnavailable": _percentage(policy.unavailable_percent) or 1,
             "cordon": None if policy.cordon is None else policy.cordon.value,
             "readyTimeout": policy.ready_timeout,
             "deregistrationDelay": policy.deregistration_delay,
@@ -127,6 +128,10 @@ def _settings(policy: Policy) -> Fields:
             "holdWhile": [{"name": each.name, "query": each.query} for each in safety.hold_while],
         },
     }
+
+
+def _percentage(percent: int) -> str:
+    return f"{percent}%" if percent else ""
 
 
 def _jobs(jobs: Jobs) -> Fields:

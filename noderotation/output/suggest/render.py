@@ -74,6 +74,10 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
         pools = "every NodePool that no other policy selects"
     comments = {"  nodePoolSelector:": f"for {pools}"}
     comments["metadata:"] = "unchanged" if draft.policy == draft.origin else ""
+    if draft is suggestion.drafts[0] and _differ_in_lifetime(suggestion.drafts):
+        comments["metadata:"] = (
+            "Each expireAfter gets its own maxAge. --max-age needs fewer policies."
+        )
     if draft.policy.chances < (draft.origin or DEFAULT_POLICY).chances:
         comments["  minRotationChances:"] = "expireAfter is too short for a higher value."
     comments["  jobs:"] = _jobs_caveat(draft)
@@ -84,6 +88,13 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
     for line in yaml_lines(policy_manifest(suggestion, draft)):
         comment = comments.get(line.partition(":")[0] + ":")
         yield f"{line} # {printable(comment)}" if comment else line
+
+
+def _differ_in_lifetime(drafts: Sequence[Draft]) -> bool:
+    """Return whether all policies are new, and two of them are separate only for their ``maxAge``."""
+    kinds = [(each.policy.recreate, each.policy.jobs, each.policy.chances) for each in drafts]
+    ages = {each.policy.max_age for each in drafts}
+    return len(set(kinds)) < len(kinds) and len(ages) > 1 and not any(e.origin for e in drafts)
 
 
 def _describe_savings(suggestion: Suggestion, pools: Iterable[str]) -> Iterator[str]:
@@ -216,7 +227,7 @@ def _comparison_lines(suggestion: Suggestion) -> list[str]:
 
 
 def _verdict(suggestion: Suggestion) -> str:
-    forecast = _expiry_verdict(suggestion)
+    forecast = f"{_expiry_verdict(suggestion)} {suggestion.next_image.sentences}".rstrip()
     if not suggestion.failed:
         return forecast
     return f"{failed_nodes.headline(suggestion.failed)} `noderotation plan` says why. {forecast}"
@@ -373,6 +384,11 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             "missed": suggestion.expiring,
             "missedWithoutChanges": suggestion.expiring_today,
             "dependsOnChangesTo": _dependent_pools(suggestion),
+        },
+        "nextImage": {
+            "secondsByNodePool": dict(suggestion.next_image.times),
+            "blockedNodes": suggestion.next_image.blocked,
+            "message": suggestion.next_image.sentences,
         },
         "comparison": {
             "until": suggestion.now + suggestion.compared_span,

@@ -21,6 +21,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Workload
+from hooks.rotation.model.shares import reserved_whole, shares_in
 from hooks.rotation.state.workloads import workloads_on
 from tests.rotation.health.objects import NOW, claim, pod, reader_of
 
@@ -99,3 +100,18 @@ def test_a_record_that_names_the_replica_set_of_a_rollout_still_finds_its_pods()
     assert belongs_to(stable, stored)
     assert read_health(cluster("Rollout", ARGO, stable), stored) == Health(1, 1, 0)
     assert version_of(stable) == "stable"
+
+
+@pytest.mark.parametrize(("kind", "label"), OWNERS)
+def test_all_hashes_of_a_workload_with_a_known_size_are_shared(kind: str, label: str) -> None:
+    metadata = {"ownerReferences": [{"kind": kind, "name": "web", "controller": True}]}
+    spec = {"replicas": 40, "selector": {"matchLabels": {"app": "web", label: "stable"}}}
+    wanted = {"web-stable": parse_controller("ReplicaSet", {"metadata": metadata, "spec": spec})}
+    reserved = workloads_on(reader_of(replica(label, "stable", "old"), wanted=wanted), "old", 10)
+    assert (set(shares_in(reserved).values()), reserved_whole(reserved)) == ({(1, 4)}, frozenset())
+
+
+@pytest.mark.parametrize("error", [None, Refused(403, "forbidden")])
+def test_a_workload_of_unknown_size_is_reserved_as_a_whole(error: Refused | None) -> None:
+    reader = reader_of(replica("pod-template-hash", "stable", "old"), error=error)
+    assert workloads_on(reader, "old", 100) == workloads_on(reader, "old") != frozenset()

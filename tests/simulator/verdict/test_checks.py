@@ -134,6 +134,7 @@ def test_each_promise_can_be_broken(steps: tuple[Step, ...], expected: tuple[str
 def test_each_check_has_a_case_that_breaks_it() -> None:
     broken = {one for case in CASES for one in case[2]} | {"operators_marks_kept"}
     broken |= {"one_rotation_per_workload", "replacement_first"}  # in test_lanes.py
+    broken |= {"shares_are_kept"}  # in tests/scenarios/test_wide.py
     broken |= {"successor_stays_protected", "verification_ends"}  # in test_verification.py
     broken |= {"successor_before_the_move", "moved_with_care"}  # in test_moves.py
     broken |= {"replaced_before_the_delete", "kept_after_a_return"}  # in test_moves.py

@@ -7,13 +7,14 @@ import logging
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from functools import partial
 from itertools import count, islice
 from multiprocessing import get_context
 
 import click
 import structlog
 
-from tests.soak.lanes.known_breaches import KNOWN_BREACHES
+from tests.soak.lanes.known_breaches import KNOWN_BREACHES, KNOWN_IN_WIDE_STORMS
 from tests.soak.lanes.storm import MOVED, WENT_BACK, moves_first, weather
 from tests.support.known_failures import unexpected
 
@@ -21,15 +22,16 @@ AHEAD = 1000
 
 
 def _storms(
-    seeds: Iterator[int], jobs: int
+    seeds: Iterator[int], jobs: int, *, wide: bool
 ) -> Iterator[tuple[int, tuple[list[str], Counter[str]]]]:
     """In the order of their seeds, however many are played at once."""
+    play = partial(weather, wide=wide)
     if jobs == 1:
         for seed in seeds:
-            yield seed, weather(seed)
+            yield seed, play(seed)
     with get_context("fork").Pool(jobs or None) as players:
         while batch := list(islice(seeds, AHEAD)):
-            yield from zip(batch, players.imap(weather, batch), strict=True)
+            yield from zip(batch, players.imap(play, batch), strict=True)
 
 
 @click.command()
@@ -42,9 +44,17 @@ def _storms(
     default=None,
     help="Run only the storms with MoveFirst and count only their moves, or run only the others.",
 )
+@click.option("--wide", is_flag=True, help="Run the storms in which lanes share a Deployment.")
 @click.option("--log", is_flag=True, help="Show the hook servers' log.")
 def main(
-    first: int, rotations: int, until: str | None, jobs: int, *, move_first: bool | None, log: bool
+    first: int,
+    rotations: int,
+    until: str | None,
+    jobs: int,
+    *,
+    move_first: bool | None,
+    wide: bool,
+    log: bool,
 ) -> None:
     """Exit with 1 if an invariant was broken, except by a known failure."""
     if not log:
@@ -54,8 +64,8 @@ def main(
     total: Counter[str] = Counter({MOVED: 0, WENT_BACK: 0})
     goal = MOVED if move_first else "rotations"
     seeds = (seed for seed in count(first) if move_first in {None, moves_first(seed)})
-    for seed, (breaches, counted) in _storms(seeds, jobs):
-        known = KNOWN_BREACHES.get(seed, ())
+    for seed, (breaches, counted) in _storms(seeds, jobs, wide=wide):
+        known = (KNOWN_IN_WIDE_STORMS if wide else KNOWN_BREACHES).get(seed, ())
         broken = unexpected(breaches, known)
         causes = (f"known failure: {one.cause}" for one in known)
         click.echo(f"seed {seed}: ", nl=False)

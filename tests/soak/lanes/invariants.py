@@ -42,6 +42,7 @@ from simulator.verdict.queries import (
     record_in,
 )
 from simulator.verdict.recovery import Workload, pods_wanted, workload_of
+from simulator.verdict.shares import shares_are_kept
 from simulator.verdict.windows import inside_the_windows
 from simulator.verdict.workloads import one_rotation_per_workload, replacement_first, workloads_on
 from tests.soak.lanes.operators import Operators
@@ -195,6 +196,7 @@ INVARIANTS = (
     replacement_first,
     one_at_a_time,
     one_rotation_per_workload,
+    shares_are_kept,
     one_role_each,
     budgets_kept,
     inside_the_windows,

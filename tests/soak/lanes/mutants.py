@@ -45,8 +45,8 @@ BROKEN_PROMISES = (
         "never two nodes with Pods under one budget",
         "one_rotation_per_workload",
         "rotation/state/workloads",
-        "if pdb_selects_pod(b, pod)",
-        "if False",
+        "for budget in budgets if pdb_selects_pod(budget, pod)\n",
+        "for budget in ()\n",
     ),
     _without(
         "that holds across pools",

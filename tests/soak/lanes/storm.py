@@ -30,7 +30,8 @@ from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import ALWAYS_OPEN, SAFETY, closed_window, policy
 from tests.scenarios.stage import Object, Stage
-from tests.scenarios.wishes import on_any_of, rule
+from tests.scenarios.wide import budget_of, most_moves_at_once, wide_deployment
+from tests.scenarios.wishes import on_any_of, rule, spread
 from tests.soak.lanes.faults import FaultyStage
 from tests.soak.lanes.invariants import breaches, evictions_are_allowed
 from tests.soak.lanes.move_deeds import (
@@ -57,6 +58,7 @@ SURGE = {"readyTimeout": "60s", "retryBackoff": "10s", "failurePause": "5s"}
 MOVED = "rotations with MoveFirst"
 WENT_BACK = "moves that went back"
 URGENT = "urgent requests onto a bad image"
+SHARED = "storms with a shared workload, by number of NodePools:"
 _MOST_LANES = 4
 _BAD_IMAGE_LASTS = 1800
 """In so many seconds, even a loop that waits for the storms' ``readyTimeout`` launches too many nodes."""
@@ -67,7 +69,7 @@ class Storm:
 
     def __init__(self, stage: Stage, lot: Random, deeds: Sequence[Deed]) -> None:
         self._stage, self._lot = stage, lot
-        pools = [f"{stage.name}-{letter}" for letter in lot.choice(("a", "a", "ab"))]
+        pools = [f"{stage.name}-{letter}" for letter in self._draw_pools()]
         self._build(pools)
         self._drivers = [RotationDriver(stage, Apps(stage, pool)) for pool in pools]
         self._due: dict[str, set[str]] = {pool: set() for pool in pools}
@@ -77,12 +79,18 @@ class Storm:
         self.operators = Operators(lot, self._drivers, deeds)
         for pool in pools:
             surge = SURGE | {
-                "parallelism": lot.randint(2, _MOST_LANES),
+                **self._draw_pace(),
                 "cooldownAfter": lot.choice(("0s", "0s", "15s")),
                 "cordon": lot.choice(("AtOnce", "AtOnce", "WhenReady")),
             }
             spec = self._draw_strategy()
             stage.api.apply_objects(policy(pool, surge=surge, rotateDrifted=True, **spec))
+
+    def _draw_pools(self) -> str:
+        return self._lot.choice(("a", "a", "ab"))
+
+    def _draw_pace(self) -> Object:
+        return {"parallelism": self._lot.randint(2, _MOST_LANES)}
 
     def _draw_strategy(self) -> Object:
         return {"strategy": "Recreate" if self._lot.random() < 0.15 else "Surge"}
@@ -108,6 +116,10 @@ class Storm:
             api.apply_objects(node_class(pool), node_pool(pool, Shape(limits=limits)))
         apps += self._draw_small_apps(pools)
         api.apply_objects(*apps)
+        self._await_ready(apps, pools)
+
+    def _await_ready(self, apps: list[Object], pools: list[str]) -> None:
+        api = self._stage.api
         pods = sum(app["spec"]["replicas"] for app in apps)
         ours = f"app,pool in ({','.join(pools)})"
         self._stage.wait_until(
@@ -327,6 +339,49 @@ class UrgentStorm(MoveStorm):
         return super().counted() + Counter({URGENT: 1})
 
 
+class WideStorm(MoveStorm):
+    """A storm in which one Deployment has Pods on all nodes, often in two NodePools, and is shared."""
+
+    @override
+    def _draw_pools(self) -> str:
+        return self._lot.choice(("a", "ab", "ab"))
+
+    @override
+    def _draw_pace(self) -> Object:
+        return {"parallelism": self._lot.choice((3, 4, "50%")), "maxUnavailable": self._share}
+
+    @override
+    def _draw_strategy(self) -> Object:
+        return super()._draw_strategy() | {"strategy": self._strategy}
+
+    @override
+    def _build(self, pools: list[str]) -> None:
+        lot, api = self._lot, self._stage.api
+        self._share = lot.choice(("25%", "40%", "50%"))
+        self._strategy = lot.choice(("MoveFirst", "MoveFirst", "Surge"))
+        wide = wide_deployment(pools[0], lot.randint(6, 8))
+        template = wide["spec"]["template"]
+        # Karpenter and the scheduler then keep a half of the Pods in each NodePool.
+        template["spec"] |= on_any_of(rule("pool", "In", *pools)) | spread(
+            {"app": name_of(wide)}, "pool"
+        )
+        del template["spec"]["nodeSelector"]
+        for pool in pools:
+            api.apply_objects(node_class(pool), node_pool(pool, Shape()))
+        apps = [wide, *self._draw_small_apps(pools)]
+        api.apply_objects(*apps)
+        if limit := lot.choice((None, "25%", "40%", 7)):
+            api.apply_objects(budget_of(wide, limit))
+        self._await_ready(apps, pools)
+
+    @override
+    def counted(self) -> Counter[str]:
+        """Also count the storms in which several nodes were emptied at once, by their NodePools."""
+        pools = [driver.pool for driver in self._drivers]
+        at_once = most_moves_at_once(self._stage.changes, *pools)
+        return super().counted() + Counter({f"{SHARED} {len(pools)}": at_once > 1})
+
+
 def begins_urgently(seed: int) -> bool:
     """Return whether the seed has an :class:`UrgentStorm`, as every fifth seed with MoveFirst does."""
     return seed % 10 == 9
@@ -345,14 +400,16 @@ def _draw_move_deeds(lot: Random) -> list[Deed]:
     return deeds
 
 
-def weather(seed: int) -> tuple[list[str], Counter[str]]:
+def weather(seed: int, *, wide: bool = False) -> tuple[list[str], Counter[str]]:
     """Play one seed on the embedded cluster: what was broken, and how often what happened."""
     lot = Random(seed)
     with FaultyStage("storm", seed) as stage, ExitStack() as servers:
         # The policy's status decides nothing, and would cost as many calls again.
         stage.api.delete("CompositeController", names.COMPOSITE_CONTROLLER)
         storm: Storm
-        if moves_first(seed):
+        if wide:
+            storm = WideStorm(stage, lot, _draw_move_deeds(lot))
+        elif moves_first(seed):
             if lot.random() < 0.3:
                 servers.callback(install_graceful_drain(stage, protect_last_replica=True).die)
             kind = UrgentStorm if begins_urgently(seed) else MoveStorm

@@ -1,0 +1,163 @@
+"""Test how long the suggested policies need for the next machine image, which drifts every node."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from forecast.inputs import as_drifted
+from forecast.model.event_queue import ForecastTooLarge
+from forecast.model.fleet import Fleet
+from forecast.model.plan import ExistingNodes, initial_states_of
+from forecast.model.policy_changes import SHORT_PAUSE, ever_wider_windows
+from forecast.model.simulated_node import Assumptions, SimulatedNode
+from forecast.model.simulation import simulate
+from forecast.recommended import RECOMMENDED_POLICY
+from forecast.suggest.runs import SHORTEST_SPAN
+from forecast.wording import counted, named
+from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.windows import DAY
+
+GOAL: Final = 7 * DAY
+"""The time between two images, and so the longest that one may take."""
+_MAX_TRIALS: Final = 4
+_MAX_NODES_FOR_TRIALS: Final = 1000
+"""The size of a cluster from which no change is tested, because each test would take many seconds."""
+
+
+@dataclass(frozen=True, slots=True)
+class NextImage:
+    """How soon an image that appears now would be on the nodes that no Pod or annotation blocks."""
+
+    times: Mapping[str, timedelta | None]
+    """The time by NodePool name. None stands for more than :data:`SHORTEST_SPAN`."""
+    blocked: int = 0
+    """The number of nodes that are left out."""
+    remedy: str = ""
+    """The tested changes with which the slow NodePools need a week at most, or "" if there are none."""
+
+    @property
+    def slow(self) -> list[str]:
+        """The names of the NodePools that need more than a week."""
+        return [name for name, time in self.times.items() if time is None or time > GOAL]
+
+    @property
+    def sentences(self) -> str:
+        """The result for the summary, or "" if no NodePool's drift is left to noderotation."""
+        if not self.times:
+            return ""
+        known = [time for time in self.times.values() if time is not None]
+        days = counted(max(-(-max(known, default=DAY) // DAY), 1), "day")
+        if not self.slow:
+            apart = f", apart from {counted(self.blocked, 'blocked node')}" if self.blocked else ""
+            return f"A new image reaches all nodes within {days}{apart}."
+        if len(known) < len(self.times):
+            days = f"more than {SHORTEST_SPAN.days} days"
+        advice = self.remedy or "allow more hours, or raise surge.parallelism"
+        tested = "To need a week at most" if self.remedy else "To speed that up"
+        return f"A new image takes {days} in {named('NodePool', self.slow)}. {tested}, {advice}."
+
+
+def forecast_next_image(
+    fleet: Fleet, pools: Collection[str], now: datetime, assumed: Assumptions, known: ExistingNodes
+) -> NextImage:
+    """Return the result for those of ``pools`` whose policy has ``rotateDrifted``.
+
+    ``known`` has the nodes of ``fleet``, as they are without a new image.
+    """
+    policies = {
+        name: policy
+        for name in sorted(pools)
+        if (policy := resolve_governance(fleet.policies, fleet.node_pools[name].labels).policy)
+        and policy.rotate_drifted
+        and known.get(name)
+    }
+    if not policies:
+        return NextImage({})
+    claims = {name: as_drifted(claim, now) for name, claim in fleet.claims.items()}
+    drifted = {
+        pool: tuple(replace(node, claim=as_drifted(node.claim, now)) for node in nodes)
+        for pool, nodes in known.items()
+    }
+    test = _Test(replace(fleet, claims=claims), policies.keys(), now, assumed)
+    result = test.run(GOAL, drifted)
+    if not result.slow:
+        return result
+    with suppress(ForecastTooLarge):
+        result = test.run(SHORTEST_SPAN, drifted)
+    if len(claims) >= _MAX_NODES_FOR_TRIALS:
+        return result
+    return replace(result, remedy=test.remedy({policies[name] for name in result.slow}))
+
+
+@dataclass(frozen=True, slots=True)
+class _Test:
+    fleet: Fleet
+    pools: Collection[str]
+    now: datetime
+    assumed: Assumptions
+
+    def run(self, span: timedelta, known: ExistingNodes | None = None) -> NextImage:
+        states = initial_states_of(self.fleet, self.now, known=known)
+        results = simulate(states, self.now, replace(self.assumed, span=span))
+        existing = {p: [n for n in results.get(p, ()) if not n.generation] for p in self.pools}
+        free = {pool: list(filter(_is_free, nodes)) for pool, nodes in existing.items()}
+        times = {pool: self._time_for(nodes) for pool, nodes in free.items() if nodes}
+        return NextImage(times, sum(len(existing[pool]) - len(free[pool]) for pool in existing))
+
+    def _time_for(self, nodes: Sequence[SimulatedNode]) -> timedelta | None:
+        turns = [turn for node in nodes if (turn := node.turn) is not None]
+        return max(turns) - self.now if len(turns) == len(nodes) else None
+
+    def remedy(self, slow: Collection[Policy]) -> str:
+        """Return the first changes to the ``slow`` policies that are enough, or ""."""
+        ladders = {policy.name: list(_ever_faster(policy))[:_MAX_TRIALS] for policy in slow}
+        for step in range(max(map(len, ladders.values()))):
+            tried = {n: each[min(step, len(each) - 1)] for n, each in ladders.items() if each}
+            policies = tuple(
+                tried[p.name][1] if p.name in tried else p for p in self.fleet.policies
+            )
+            if not replace(self, fleet=replace(self.fleet, policies=policies)).run(GOAL).slow:
+                return _instructions({name: text for name, (text, _) in tried.items()})
+        return ""
+
+
+def _is_free(node: SimulatedNode) -> bool:
+    """Return whether only the queue delays the node. The summary lists the lasting blockers elsewhere."""
+    is_forced = node.rotation is not None and node.rotation.last_chance
+    is_blocked = node.rotation is None and bool(node.load.hazards or node.load.blocking_limits)
+    return node.skip_cause is None and not is_forced and not is_blocked
+
+
+def _ever_faster(policy: Policy) -> Iterator[tuple[str, Policy]]:
+    """Yield policies that each add a change to the one before, with all their changes as an instruction."""
+    done: list[str] = []
+    percent = RECOMMENDED_POLICY.parallelism_percent
+    if not policy.recreate and policy.unavailable_percent < percent:
+        lanes = policy.parallelism_percent or (percent if policy.parallelism == 1 else 0)
+        fields = "surge.maxUnavailable"
+        fields = (
+            fields if lanes == policy.parallelism_percent else f"surge.parallelism and {fields}"
+        )
+        policy = replace(policy, parallelism_percent=lanes, unavailable_percent=percent)
+        done.append(f'set {fields} to "{percent}%"')
+        yield done[0], policy
+    if policy.cooldown_after > SHORT_PAUSE:
+        policy = replace(policy, cooldown_after=SHORT_PAUSE)
+        done.append(f"set surge.cooldownAfter to {format_manifest_duration(SHORT_PAUSE)}")
+        yield " and ".join(done), policy
+    for text, windows in ever_wider_windows(policy):
+        yield " and ".join((*done, text)), replace(policy, windows=windows)
+
+
+def _instructions(by_policy: Mapping[str, str]) -> str:
+    texts = sorted(set(by_policy.values()))
+    return "; ".join(
+        f"{text} in {named('RotationPolicy', (n for n, own in by_policy.items() if own == text))}"
+        for text in texts
+    )

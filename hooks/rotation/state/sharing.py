@@ -1,0 +1,82 @@
+"""Tells a rotation what the other rotations of a shared workload have done to that workload.
+
+No Pod shows which node it replaces, so a rotation could take another's Pods for its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from datetime import datetime
+
+from hooks.rotation.health.controllers import belongs_to
+from hooks.rotation.health.departures import Departure
+from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.moves import Return
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.shares import merged, shares_in
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.state.workloads import WorkloadReservation, workload_key, workloads_to_reserve
+from hooks.rotation.successor.pod_requests import is_disrupted
+
+
+def ready_before_other_drains(
+    reader: Reader, policy: Policy, claim: str
+) -> dict[tuple[str, str, str], int]:
+    """Return how many Ready Pods the drains and moves of other NodeClaims await, by workload identity.
+
+    A rotation that shares a workload with them must await as many. If it counted while their Pods are
+    missing, the return of those Pods would pass for the return of its own.
+    """
+    awaited: dict[tuple[str, str, str], int] = {}
+    pools = reader.pools() if policy.unavailable_percent else ()
+    for lane in (lane for pool in pools for lane in pool.lanes if not lane.is_waiting):
+        record = lane.to_verify if lane.delete_decided else lane.pending_verification
+        for each in record.workloads if record is not None and record.claim != claim else ():
+            awaited[each.identity] = max(each.ready, awaited.get(each.identity, 0))
+    return awaited
+
+
+def recounted(
+    reader: Reader, reservation: WorkloadReservation, policies: tuple[Policy | InvalidPolicy, ...]
+) -> WorkloadReservation:
+    """Return the reservation with the Pods that have come to its node since its rotation started."""
+    lane = reservation.lane
+    # The decision to delete the node has counted them again, after the cordon.
+    if lane.anchor is None or lane.delete_decided or not shares_in(reservation.workloads):
+        return reservation
+    pool = next((each for each in reader.pools() if each.name == reservation.pool), None)
+    claim = reader.claim(lane.anchor)
+    if pool is None or claim is None:
+        return reservation
+    policy = resolve_governance(policies, pool.labels).policy
+    current = workloads_to_reserve(reader, pool, claim, policy)
+    return replace(reservation, workloads=merged(reservation.workloads, current))
+
+
+def return_beside(reader: Reader, claim: Claim, workloads: Iterable[str]) -> Return | None:
+    """Return another node's move that has gone back for one of ``workloads`` during the claim's attempt."""
+    keys = set(workloads)
+    if not keys or not isinstance(claim.started_at, datetime):
+        return None
+    for each in (each for pool in reader.pools() for each in pool.returns.standing):
+        if each.claim != claim.name and each.at >= claim.started_at and keys & {*each.workloads}:
+            return each
+    return None
+
+
+def own_departures(
+    reader: Reader, departures: Iterable[Departure], lane: Lane, old_node: str
+) -> list[Departure]:
+    """Return the departures without the Pods that other rotations of a shared workload have replaced."""
+    own = []
+    for workload, pods in departures:
+        count = len(pods)
+        if share := shares_in(lane.workloads).get(workload_key(pods[0])):
+            here = (pod for pod in reader.pods_on(old_node) if belongs_to(pod, workload))
+            count = share.pods - sum(is_disrupted(pod) and not pod.deleting for pod in here)
+        if count > 0:
+            own.append(Departure(workload, pods[:count]))
+    return own
