@@ -37,6 +37,8 @@ class Figures:
     single_down_seconds: float
     """The sum of the seconds for which each workload with one replica had no Ready Pod."""
     new_nodes: float
+    unschedulable_pods: float = 0
+    """The Pods for which the scheduler found no node, for however short a time."""
     reads: float = 0
     """The hook server's get and list calls. They come from the audit log, and not from the history."""
 
@@ -77,6 +79,9 @@ def observe(changes: Sequence[Change], started: float) -> Figures:
         unscheduled_seconds=workloads.unscheduled_seconds,
         single_down_seconds=workloads.single_down_seconds,
         new_nodes=len({change.name for change in claims} - old),
+        unschedulable_pods=len(
+            {e.object["metadata"]["uid"] for e in pods if e.at >= started and _found_no_node(e)}
+        ),
     )
 
 
@@ -128,6 +133,11 @@ def _is_of_a_workload(change: Change) -> bool:
     return (
         change.kind == "Pod" and "app" in metadata.get("labels", {}) and "DaemonSet" not in owners
     )
+
+
+def _found_no_node(change: Change) -> bool:
+    conditions = change.object.get("status", {}).get("conditions", ())
+    return any(one["type"] == "PodScheduled" and one["status"] == "False" for one in conditions)
 
 
 def _parse(change: Change) -> _Pod:

@@ -57,6 +57,12 @@ def figures(*changes: Change) -> Figures:
     )
 
 
+def test_a_pod_that_found_no_node_counts_once() -> None:
+    waiting = pod(21, "solo-2", "", "Starting")
+    waiting.object["status"]["conditions"].append({"type": "PodScheduled", "status": "False"})
+    assert figures(waiting, waiting, pod(22, "web-4", "", "Starting")).unschedulable_pods == 1
+
+
 def test_an_evicted_single_replica_is_down_until_its_replacement_is_ready() -> None:
     assert figures(
         claim(11, "c"),

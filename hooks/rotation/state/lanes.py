@@ -13,6 +13,7 @@ from typing import Final
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import Lane, working_lanes
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
@@ -110,10 +111,10 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
     """Return whether the sync must respond to Metacontroller before it processes any further rotation.
 
     This is true if ``decision`` deletes the old node while a placeholder Pod still occupies the new node,
-    if it begins a move, or if it deletes a node that shares a workload with other rotations.
+    if it begins a move or reopens the move's successor, or if it deletes a node that shares a workload.
     """
     # The other lanes must see the move before they decide, so that they give it a head start.
-    if decision.step is Step.BEGIN_MOVE:
+    if decision.step is Step.BEGIN_MOVE or _reopens_successor(turn, decision):
         return True
     # If the hook server fails to delete the placeholder Pod, Metacontroller does it after the response, which
     # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
@@ -124,3 +125,10 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
     return (is_pressing or is_costly) and any(
         isinstance(write, DeleteRotatedClaim) for write in decision.writes
     )
+
+
+def _reopens_successor(turn: Observation, decision: Decision) -> bool:
+    if decision.move is None or decision.move.closed or len(turn.pool.active_lanes) <= 1:
+        return False
+    before = next((claim.move for claim in turn.claims if claim.name == decision.claim), None)
+    return isinstance(before, MoveState) and bool(before.closed)

@@ -61,7 +61,7 @@ MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 
 def await_head_start(rotation: GovernedRotation) -> Decision | None:
     """Return the decision to keep the placeholder Pod until another lane's Pods are scheduled, or None."""
-    until = end_of_head_start(rotation.governed.situation)
+    until = end_of_head_start(rotation.governed.situation, rotation.lane.draining_at)
     if until is None:
         return None
     waiting = rotation.view.stop(Reason.OTHER_SURGES_FIRST)

@@ -14,6 +14,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.hazards import health_unknown
 from hooks.rotation.checks.rounds import pods_of_later_rounds
+from hooks.rotation.checks.simultaneous_drains import end_of_head_start
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY, Decision, LogLine, Step
 from hooks.rotation.model.durations import add_clamped, format_timestamp
@@ -124,7 +125,13 @@ def move_pods(rotation: MovingRotation) -> Decision:
     turns = pace.next_turns(rotation.move, workloads, rotation.patience, now)
     if rotation.view.is_paused:
         return _await_prometheus(rotation, turns)
-    move = record_after(rotation, turns, rotation.unfinished)
+    if turns and _awaits_other_followers(rotation):
+        turns = []
+        move = replace(
+            record_after(rotation, turns, rotation.unfinished), closed=rotation.move.closed
+        )
+    else:
+        move = record_after(rotation, turns, rotation.unfinished)
     # A sync that follows a crash finds the same progress, and so repeats the deregistration.
     has_progressed = move != rotation.move and not pace.is_scouting(move, workloads)
     writes = (
@@ -150,6 +157,14 @@ def move_pods(rotation: MovingRotation) -> Decision:
         last = rotation.last_pods_to_evict
         writes += evict(rotation, move, last, len(last))
     return keep_moving(rotation, move, writes)
+
+
+def _awaits_other_followers(rotation: MovingRotation) -> bool:
+    """Return whether the successor stays closed a moment longer, because another lane is placing its Pods."""
+    if not rotation.move.closed:
+        return False
+    healthy = (verdict.since for each in rotation.workloads for verdict in each.healthy)
+    return end_of_head_start(rotation.governed.situation, min(healthy, default=None)) is not None
 
 
 def _await_prometheus(rotation: MovingRotation, turns: Sequence[pace.Turn]) -> Decision:

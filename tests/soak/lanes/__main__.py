@@ -15,17 +15,18 @@ import click
 import structlog
 
 from tests.soak.lanes.known_breaches import KNOWN_BREACHES, KNOWN_IN_WIDE_STORMS
-from tests.soak.lanes.storm import MOVED, WENT_BACK, moves_first, weather
+from tests.soak.lanes.storm import MOVED, WENT_BACK, LargeStorm, WideStorm, moves_first, weather
 from tests.support.known_failures import unexpected
 
 AHEAD = 1000
+WIDE = {"small": WideStorm, "large": LargeStorm}
 
 
 def _storms(
-    seeds: Iterator[int], jobs: int, *, wide: bool
+    seeds: Iterator[int], jobs: int, wide: str | None
 ) -> Iterator[tuple[int, tuple[list[str], Counter[str]]]]:
     """In the order of their seeds, however many are played at once."""
-    play = partial(weather, wide=wide)
+    play = partial(weather, wide=WIDE.get(wide or ""))
     if jobs == 1:
         for seed in seeds:
             yield seed, play(seed)
@@ -44,7 +45,9 @@ def _storms(
     default=None,
     help="Run only the storms with MoveFirst and count only their moves, or run only the others.",
 )
-@click.option("--wide", is_flag=True, help="Run the storms in which lanes share a Deployment.")
+@click.option(
+    "--wide", type=click.Choice(list(WIDE)), help="Run storms in which lanes share a Deployment."
+)
 @click.option("--log", is_flag=True, help="Show the hook servers' log.")
 def main(
     first: int,
@@ -53,7 +56,7 @@ def main(
     jobs: int,
     *,
     move_first: bool | None,
-    wide: bool,
+    wide: str | None,
     log: bool,
 ) -> None:
     """Exit with 1 if an invariant was broken, except by a known failure."""
@@ -65,7 +68,7 @@ def main(
     goal = MOVED if move_first else "rotations"
     seeds = (seed for seed in count(first) if move_first in {None, moves_first(seed)})
     for seed, (breaches, counted) in _storms(seeds, jobs, wide=wide):
-        known = (KNOWN_IN_WIDE_STORMS if wide else KNOWN_BREACHES).get(seed, ())
+        known = {None: KNOWN_BREACHES, "small": KNOWN_IN_WIDE_STORMS}.get(wide, {}).get(seed, ())
         broken = unexpected(breaches, known)
         causes = (f"known failure: {one.cause}" for one in known)
         click.echo(f"seed {seed}: ", nl=False)

@@ -354,12 +354,15 @@ class WideStorm(MoveStorm):
     def _draw_strategy(self) -> Object:
         return super()._draw_strategy() | {"strategy": self._strategy}
 
+    def _draw_nodes(self) -> int:
+        return self._lot.randint(6, 8)
+
     @override
     def _build(self, pools: list[str]) -> None:
         lot, api = self._lot, self._stage.api
         self._share = lot.choice(("25%", "40%", "50%"))
         self._strategy = lot.choice(("MoveFirst", "MoveFirst", "Surge"))
-        wide = wide_deployment(pools[0], lot.randint(6, 8))
+        wide = wide_deployment(pools[0], self._draw_nodes())
         template = wide["spec"]["template"]
         # Karpenter and the scheduler then keep a half of the Pods in each NodePool.
         template["spec"] |= on_any_of(rule("pool", "In", *pools)) | spread(
@@ -382,6 +385,18 @@ class WideStorm(MoveStorm):
         return super().counted() + Counter({f"{SHARED} {len(pools)}": at_once > 1})
 
 
+class LargeStorm(WideStorm):
+    """A wide storm on at least 60 nodes, with the recommended percentages."""
+
+    @override
+    def _draw_nodes(self) -> int:
+        return self._lot.randint(60, 66)
+
+    @override
+    def _draw_pace(self) -> Object:
+        return {"parallelism": "10%", "maxUnavailable": "10%"}
+
+
 def begins_urgently(seed: int) -> bool:
     """Return whether the seed has an :class:`UrgentStorm`, as every fifth seed with MoveFirst does."""
     return seed % 10 == 9
@@ -400,15 +415,15 @@ def _draw_move_deeds(lot: Random) -> list[Deed]:
     return deeds
 
 
-def weather(seed: int, *, wide: bool = False) -> tuple[list[str], Counter[str]]:
+def weather(seed: int, wide: type[WideStorm] | None = None) -> tuple[list[str], Counter[str]]:
     """Play one seed on the embedded cluster: what was broken, and how often what happened."""
     lot = Random(seed)
     with FaultyStage("storm", seed) as stage, ExitStack() as servers:
         # The policy's status decides nothing, and would cost as many calls again.
         stage.api.delete("CompositeController", names.COMPOSITE_CONTROLLER)
         storm: Storm
-        if wide:
-            storm = WideStorm(stage, lot, _draw_move_deeds(lot))
+        if wide is not None:
+            storm = wide(stage, lot, _draw_move_deeds(lot))
         elif moves_first(seed):
             if lot.random() < 0.3:
                 servers.callback(install_graceful_drain(stage, protect_last_replica=True).die)

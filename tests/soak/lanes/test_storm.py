@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.soak.lanes.storm import MOVED, SHARED, URGENT, WENT_BACK, weather
+from tests.soak.lanes.storm import MOVED, SHARED, URGENT, WENT_BACK, WideStorm, weather
 
 
 def test_no_invariant_breaks() -> None:
@@ -33,6 +33,6 @@ def test_an_urgent_request_onto_a_bad_image_causes_no_loop_of_launches() -> None
 
 
 def test_no_invariant_breaks_while_two_nodepools_share_a_deployment() -> None:
-    broken, counted = weather(7, wide=True)
+    broken, counted = weather(7, WideStorm)
     assert broken == []
     assert counted[f"{SHARED} 2"] == 1
