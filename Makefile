@@ -186,7 +186,7 @@ soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, twelve inj
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto --dist=worksteal -v
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0 --wide=small --rotations=1000
-	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0 --wide=large --rotations=180
+	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0 --wide=large --rotations=250
 
 twin: $(VENV)/.wheel ## run 160 random clusters with noderotation and with two set-ups of Karpenter, and compare the runs (part of soak)
 	PYTHONPATH=. $(RUN) tests.twin $(if $(SEED),--seed=$(SEED)) $(if $(CLUSTERS),--clusters=$(CLUSTERS)) \

@@ -13,6 +13,7 @@ import pytest
 
 from benchmarks.scale.crowd import ENVIRONMENT
 from benchmarks.scale.stage import LargeStage
+from hooks import names
 from simulator.cluster.objects import name_of
 from simulator.verdict.queries import is_ready
 from tests.scenarios.embedded_stage import EmbeddedStage
@@ -120,6 +121,7 @@ def _uid(pod: Object) -> str:
 @pytest.fixture(scope="module")
 def karpenters() -> Figures:
     with EmbeddedStage(POOL, pace=PACE) as stage:
+        stage.api.delete("DecoratorController", names.DECORATOR_CONTROLLER)
         _fill(stage, OUTSIDE_THE_WINDOW)
         figures = _replace_all(stage)
     print(f"\nTuned Karpenter: {figures}")

@@ -364,7 +364,8 @@ TABLE: Final[tuple[Section[Any], ...]] = (
                 Step.BEGIN_MOVE,
                 lambda r: _may_act_on_decision(r) and r.lane.moves_first,
                 move.begin_move,
-                lambda r: r.move_refusal is None,
+                # The guard reads much, so a lane that has to wait anyway does not run it.
+                lambda r: drain.await_head_start(r) is not None or r.move_refusal is None,
             ),
             Row(
                 Step.DELETE,
