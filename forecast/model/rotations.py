@@ -17,6 +17,7 @@ from forecast.model.pool_model import PoolModel
 from forecast.model.simulated_node import Attempt, Cause, NodeLoad, SimulatedNode
 from hooks.rotation.checks.candidate import Candidate
 from hooks.rotation.checks.retries import has_failed_before
+from hooks.rotation.checks.workload_checks import workloads_to_start_with
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
@@ -79,7 +80,7 @@ class Rotations:
             anchor_uid=node.claim.uid,
             for_drift=node.claim.name if node.trigger == "Drifted" else None,
             mode=mode,
-            workloads=node.load.workloads,
+            workloads=workloads_to_start_with(candidate),
             to_verify=move,
             successor_size=candidate.size or None,
         )

@@ -25,6 +25,9 @@ from hooks.rotation.policy.windows import DAY
 
 GOAL: Final = 7 * DAY
 """The time between two images, and so the longest that one may take."""
+_NO_REMEDY: Final = (
+    "No tested change is enough. `noderotation plan --new-image` shows why nodes wait"
+)
 _MAX_TRIALS: Final = 4
 _MAX_NODES_FOR_TRIALS: Final = 1000
 """The size of a cluster from which no change is tested, because each test would take many seconds."""
@@ -58,9 +61,8 @@ class NextImage:
             return f"A new image reaches all nodes within {days}{apart}."
         if len(known) < len(self.times):
             days = f"more than {SHORTEST_SPAN.days} days"
-        advice = self.remedy or "allow more hours, or raise surge.parallelism"
-        tested = "To need a week at most" if self.remedy else "To speed that up"
-        return f"A new image takes {days} in {named('NodePool', self.slow)}. {tested}, {advice}."
+        advice = f"To need a week at most, {self.remedy}" if self.remedy else _NO_REMEDY
+        return f"A new image takes {days} in {named('NodePool', self.slow)}. {advice}."
 
 
 def forecast_next_image(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import NamedTuple
@@ -87,7 +87,8 @@ class MovingRotation(GovernedRotation):
             workloads = read_progress(
                 self.reader, self.move, self.claim.node_name, self.patience, self.now
             )
-            workloads = [replace(e, is_shared=e.record.key in self._shared) for e in workloads]
+            shared = shares_in(self.lane.workloads)
+            workloads = [replace(each, is_shared=each.record.key in shared) for each in workloads]
             may_force = self._may_stop_pods_first(workloads)
             outcomes = [
                 with_outcome(
@@ -102,11 +103,6 @@ class MovingRotation(GovernedRotation):
         if self._may_break_a_lock and self.move.is_advancing:
             return with_second_scout(workloads, outcomes)
         return outcomes
-
-    @property
-    def _shared(self) -> Container[str]:
-        # No other rotation of the NodePool moves a Pod beside a canary.
-        return () if self._is_canary else shares_in(self.lane.workloads)
 
     @lazy
     def _may_break_a_lock(self) -> bool:
@@ -286,9 +282,8 @@ class MovingRotation(GovernedRotation):
     def _own_stop(self) -> Ending | None:
         """Return the reason to stop that lies in the move's workloads or its duration, or None."""
         waiting = {each.record.key for each in self.workloads if each.to_move}
-        # A Pod that another move has sent back becomes healthy, and would pass for this move's scout.
-        shared = waiting.intersection(shares_in(self.lane.workloads))
-        if returned := return_beside(self.reader, self.claim, shared):
+        # That move may send this one's Pods back too. And its own would pass for this move's scout.
+        if returned := return_beside(self.reader, self.claim, self.lane):
             cause = f"one of its workloads has failed in the move of NodeClaim {returned.claim}"
             return Ending(Reason.WAITING_AFTER_RETURN, cause)
         for each in self.workloads:

@@ -10,6 +10,7 @@ from hooks import names
 from simulator.verdict.budgets import budgets_kept
 from simulator.verdict.case import Case
 from simulator.verdict.queries import anchors, annotation, is_ready
+from simulator.verdict.rotations import most_at_once, rotations
 from simulator.verdict.shares import shares_are_kept
 from tests.e2e.bad_night import BadNight
 from tests.e2e.control_plane import ControlPlane
@@ -45,6 +46,7 @@ def good_night(night: BadNight) -> None:
     _check(night, begun, fewest=REPLICAS * 3 // 4)
     changes = night.stage.changes
     assert set(ready_at_deletions(changes, _app(night), old).values()) == {REPLICAS}
+    assert most_moves_at_once(changes, night.stage.name) > 1
     added = [each for each in changes if each.revision > begun and each.type == "ADDED"]
     own = [each for each in added if each.name.startswith(night.stage.name)]
     assert sum(each.kind == "NodeClaim" for each in own) == NODES
@@ -113,7 +115,7 @@ def _check(night: BadNight, begun: int, fewest: int) -> None:
     night.stage.catch_up(pool)
     changes = night.stage.changes
     case = Case(changes, pool)
-    assert most_moves_at_once(changes, pool) == 4
+    assert most_at_once(rotations(changes, pool)) == 4
     assert fewest_ready(changes, _app(night), begun) >= fewest
     assert shares_are_kept(case) + budgets_kept(case) == []
 

@@ -8,11 +8,13 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
+from typing_extensions import override
 
 from hooks import names
 from simulator.cluster.controller import Pace
 from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.kubelets import READY_AFTER
+from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
+from simulator.cluster.metacontroller.webhook import Reply
 from simulator.cluster.objects import name_of
 from simulator.verdict.case import Case
 from simulator.verdict.history import Change
@@ -20,6 +22,8 @@ from simulator.verdict.queries import anchors, annotation, is_ready, record_in
 from simulator.verdict.rotations import most_at_once, rotations
 from simulator.verdict.shares import shares_are_kept
 from simulator.verdict.workloads import one_rotation_per_workload
+from tests.scenarios.apps import Apps
+from tests.scenarios.faults import fail_pod
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import SAFETY, policy
 from tests.scenarios.stage import Object
@@ -39,6 +43,7 @@ from tests.soak.lanes.move_deeds import NodeFault
 POOL = "shop"
 APP = f"{POOL}-wide"
 QUICK = Pace(spread=0)
+SLOW = replace(QUICK, pod_start=timedelta(seconds=20))
 TWO_THIRDS: Object = {"parallelism": 3, "maxUnavailable": "67%"}
 
 
@@ -72,8 +77,8 @@ class Night:
     def returns(self) -> list[Object]:
         return list(record_in(annotation(self.pool, names.RETURNS)).get("moves", ()))
 
-    def roll_out(self, surge: Object, strategy: str = "MoveFirst") -> None:
-        safety = SAFETY | {"recoveryTimeout": "30s"}
+    def roll_out(self, surge: Object, strategy: str = "MoveFirst", patience: str = "30s") -> None:
+        safety = SAFETY | {"recoveryTimeout": patience}
         rules = policy(POOL, surge=surge, strategy=strategy, rotateDrifted=True, safety=safety)
         self.stage.api.apply_objects(rules)
         self.stage.api.patch("KWOKNodeClass", POOL, {"spec": {"image": "second"}})
@@ -226,9 +231,7 @@ def test_nodes_that_turn_bad_in_mid_rollout_cost_no_old_node(key: str, value: st
 @pytest.mark.slow
 def test_one_faulty_successor_is_no_evidence_against_the_image() -> None:
     # All moves begin while the first scout starts, and then evict their Pods together.
-    with night_of(
-        wide_deployment(POOL, 8), pace=replace(QUICK, pod_start=timedelta(seconds=20))
-    ) as night:
+    with night_of(wide_deployment(POOL, 8), pace=SLOW) as night:
         night.pause_after_the_canary()
         api = night.stage.api
         known = set(map(name_of, api.find("Node")))
@@ -251,3 +254,62 @@ def test_one_faulty_successor_is_no_evidence_against_the_image() -> None:
         # Together the returns are one attempt, so the next one is not put off for a week.
         night.stage.pause(2 * 86400)
         assert not night.old & night.claims
+
+
+def test_a_move_that_has_evicted_all_pods_keeps_its_node_when_another_goes_back() -> None:
+    with night_of(wide_deployment(POOL, 6), pace=SLOW) as night:
+        night.pause_after_the_canary()
+        kept = night.old & night.claims
+        # Between two crashes, all Pods look healthy for a moment.
+        night.break_new_nodes(OOM_AFTER, "15s")
+        night.roll_out(TWO_THIRDS, patience="15m")
+        night.stage.pause(1700)
+        assert night.returns
+        assert (kept - night.claims, night.ready) == (set(), night.replicas)
+
+
+def test_a_canary_shares_no_workload() -> None:
+    with night_of(wide_deployment(POOL, 4)) as night:
+        night.roll_out(TWO_THIRDS, "Surge")
+        night.await_the_end()
+        pools = (each.object for each in night.stage.changes if each.kind == "NodePool")
+        keys = (names.WORKLOADS, f"lane-2.{names.WORKLOADS}")
+        first, *later = dict.fromkeys(filter(None, (annotation(p, k) for p in pools for k in keys)))
+    assert later == [f"{first},{first}:3/8"]
+
+
+@pytest.mark.parametrize("surge", [{}, TWO_THIRDS], ids=["one lane", "three lanes"])
+def test_a_pod_that_breaks_by_itself_during_a_move_does_not_stop_the_rollout(surge: Object) -> None:
+    with night_of(wide_deployment(POOL, 6), pace=SLOW) as night:
+        night.pause_after_the_canary()
+        night.roll_out(surge, patience="2m")
+        night.stage.wait_until("a Pod has been evicted", lambda: night.ready < night.replicas)
+        api = night.stage.api
+        idle = night.old & night.claims - set(anchors(night.pool).values())
+        node = api.get("NodeClaim", max(idle))["status"]["nodeName"]
+        pod = api.find("Pod", fieldSelector=f"spec.nodeName={node}")[0]
+        fail_pod(Apps(night.stage, POOL), name_of(pod), since=night.stage.now())
+        night.await_the_end()
+        assert night.returns == []
+
+
+def test_a_lost_response_does_not_let_a_stopped_move_try_again_at_once() -> None:
+    class Forgetful(DirectStage):
+        lost = 0
+
+        @override
+        def call_hook(self, path: str, body: bytes) -> Reply:
+            reply = super().call_hook(path, body)
+            ends_a_rotation = b'/active-rotation":null' in reply.body
+            if ends_a_rotation and b"/returns" in body and self.lost < 3:
+                self.lost += 1
+                return Reply(502, b"")
+            return reply
+
+    with Forgetful(POOL, pace=QUICK) as stage:
+        night = Night(stage, wide_deployment(POOL, 6), None)
+        night.pause_after_the_canary()
+        night.break_new_nodes(READY_AFTER, "never")
+        night.roll_out(TWO_THIRDS)
+        night.await_the_returns()
+        assert (stage.lost, len(night.returns)) == (3, 1)

@@ -26,7 +26,7 @@ from hooks.rotation.checks.pool_checks import (
     records_are_valid,
 )
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection, read_claim_of_node
-from hooks.rotation.checks.retries import node_may_be_tried_again
+from hooks.rotation.checks.retries import node_may_be_tried_again, shares_may_be_tried_again
 from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.checks.successor_pools import open_pools
 from hooks.rotation.model.lane import Lane, Mode
@@ -112,7 +112,9 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
         blocker = last_rotation_is_verified(situation)
     # That return, another lane's return, or this attempt's own successor can show that a move would fail.
     if blocker is None and claim.move is None and claim.state is not ClaimState.FAILED:
-        blocker = node_may_be_tried_again(situation, claim)
+        blocker = node_may_be_tried_again(situation, claim) or shares_may_be_tried_again(
+            situation, claim
+        )
     if blocker is not None:
         return blocker.reason
     if situation.lane.for_drift == claim.name and not is_due(

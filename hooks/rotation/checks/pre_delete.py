@@ -28,13 +28,11 @@ from hooks.rotation.checks.rounds import pods_for_successor
 from hooks.rotation.checks.successor_pools import Policies
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.model.lane import Mode
-from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.governance import resolve_governance
@@ -44,7 +42,6 @@ from hooks.rotation.state.sharing import return_beside
 from hooks.rotation.state.workloads import (
     find_overlapping_reservation,
     reservations_of_others,
-    workloads_of,
     workloads_to_reserve,
 )
 from hooks.rotation.successor.images import images_to_pull
@@ -129,9 +126,9 @@ def find_reason_to_wait(
     workloads = workloads_to_reserve(reader, pool, claim, write.policy) if blocking else frozenset()
     if (reservation := find_overlapping_reservation(blocking, workloads)) is not None:
         return Objection(Reason.WORKLOAD_BUSY, reservation.message)
-    if shares_in(lane.workloads) and (returned := _return_of_remaining_pods(reader, claim)):
+    if returned := return_beside(reader, claim, lane):
         detail = (
-            f"A workload on this node has just failed in the move of NodeClaim {returned.claim}"
+            f"A workload of this node has just failed in the move of NodeClaim {returned.claim}"
         )
         return Objection(Reason.WORKLOAD_BUSY, detail)
     canary = canary_ahead(reader, pool, lane) if safety.enforce else None
@@ -143,10 +140,6 @@ def find_reason_to_wait(
     last_chance = bool(hazards) and is_last_chance(write.policy, lane, claim, hazards, write.now)
     hazard = blocking_hazard(hazards, write.policy, claim, write.now, last_chance=last_chance)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
-
-
-def _return_of_remaining_pods(reader: Reader, claim: Claim) -> Return | None:
-    return return_beside(reader, claim, workloads_of(reader.pods_on(claim.node_name), ()))
 
 
 def _check_failovers(reader: Reader, policy: Policy, claim: Claim) -> Objection | None:

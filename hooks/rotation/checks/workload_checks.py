@@ -11,7 +11,7 @@ from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.model.shares import shares_in
+from hooks.rotation.model.shares import hashes_in, shares_in
 from hooks.rotation.policy.schedule import (
     DEFAULT_PROVISIONING_ESTIMATE,
 )
@@ -37,7 +37,14 @@ def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
     return _wait_for(other, candidate.situation.now)
 
 
-def shares_still_have_room(candidate: Candidate) -> StartBlocker | None:
+def workloads_to_start_with(candidate: Candidate) -> frozenset[str]:
+    """Return what the selected node's rotation reserves."""
+    # Beside another NodePool's rotation, nobody could tell on whose image a Pod has failed.
+    is_canary = candidate.to_verify is not None and candidate.to_verify.canary
+    return hashes_in(candidate.workloads) if is_canary else candidate.workloads
+
+
+def shares_still_have_room(candidate: Candidate, wanted: frozenset[str]) -> StartBlocker | None:
     """Repeat :func:`workloads_not_reserved` with the Pods that the other rotations' nodes have by now.
 
     A node takes Pods until it is cordoned. Counting them takes reads, so only the selected node does it.
@@ -49,7 +56,7 @@ def shares_still_have_room(candidate: Candidate) -> StartBlocker | None:
         recounted(candidate.reader, each, situation.obs.policies)
         for each in candidate.reservations.in_pool + candidate.reservations.elsewhere
     ]
-    return _wait_for(find_overlapping_reservation(others, candidate.workloads), situation.now)
+    return _wait_for(find_overlapping_reservation(others, wanted), situation.now)
 
 
 def _wait_for(other: WorkloadReservation | None, now: datetime) -> StartBlocker | None:

@@ -85,7 +85,7 @@ def _outcome_of_late(reader: Reader, late: Progress, move: MoveState, now: datet
     record = late.record
     # Each move of the workload sees the same Pod fail. Only one may count it as evidence against its node.
     is_elsewhere = late.is_shared and all(v.pod.node_name != move.successor for v in late.unhealthy)
-    if is_elsewhere and record.left and record.left >= record.pods:
+    if is_elsewhere and late.unhealthy and record.left and record.left >= record.pods:
         # This move has evicted none of the Pods, so it has nothing to take back.
         return replace(late, record=replace(record, is_given_up=True))
     if late.returnable:
@@ -96,9 +96,11 @@ def _outcome_of_late(reader: Reader, late: Progress, move: MoveState, now: datet
         return _failed(late, worst.sign, Cause.UNKNOWN if is_in_doubt else worst.cause, now)
     if late.unhealthy:
         return replace(late, record=replace(record, is_given_up=True))
-    if len(late.healthy) < record.pods - record.left or (late.is_shared and late.unseen):
-        # A controller reports why it cannot create a Pod, such as a quota.
-        is_explained = bool(quote_cause(reader, record.workload, ()))
+    # A controller reports why it cannot create a Pod, such as a quota.
+    is_explained = bool(quote_cause(reader, record.workload, ()))
+    moved = record.pods - record.left
+    # Some of a shared workload's healthy Pods belong to other moves.
+    if len(late.healthy) < moved or (late.is_shared and moved and is_explained):
         return _failed(late, Sign.NO_STATUS, Cause.WORKLOAD if is_explained else Cause.UNKNOWN, now)
     # A Pod that was not moved has failed, or a custom controller has scaled down. No return would help.
     # The move continues once the lower number is stored.

@@ -63,8 +63,6 @@ class Progress:
     """Whether the other workloads do not wait for this one, because it may only lack a lock."""
     is_shared: bool = False
     """Whether other moves may be replacing Pods of the workload too. No Pod shows whose it is."""
-    unseen: int = 0
-    """The number of wanted Pods that do not exist, or that are unready in a very large workload."""
     stuck: Sequence[Pod] = ()
     """The Pods that stay Terminating on the old node, if no replacement can start until they are gone."""
 
@@ -207,7 +205,6 @@ def _read_workload(
         to_move=[pod for pod in movable_pods(on_old_node, now) if pod.name not in record.staying],
         replacements=replacements,
         is_given_up=record.is_given_up,
-        unseen=max((members.wanted or 0) - len(pods) - members.ready_elsewhere, 0),
         is_restarted=is_restarted(reader, workload, on_old_node),
     )
     progress = replace(progress, stuck=_stuck_pods(reader, progress, old_node, now))

@@ -115,7 +115,9 @@ def describe_given_up(reader: Reader, workload: Progress) -> str:
     record = workload.record
     pods = [each.pod for each in workload.unhealthy]
     what = f"{record.workload.title} needs long to become Ready on any node"
-    if not record.is_slow_anywhere:
+    if workload.is_shared and workload.returnable:
+        what = f"a Pod of {record.workload.title} that this move has not evicted is not Ready"
+    elif not record.is_slow_anywhere:
         what = f"a new version of {record.workload.title} is not Ready"
     cause = quote_cause(reader, record.workload, pods) or "Check the workload"
     return f"{what}, and its other Pods must wait for that. {cause}"

@@ -35,7 +35,8 @@ def ready_before_other_drains(
     for lane in (lane for pool in pools for lane in pool.lanes if not lane.is_waiting):
         record = lane.to_verify if lane.delete_decided else lane.pending_verification
         for each in record.workloads if record is not None and record.claim != claim else ():
-            awaited[each.identity] = max(each.ready, awaited.get(each.identity, 0))
+            # A move lowers its number if a Pod that no rotation has touched stays unready.
+            awaited[each.identity] = min(each.ready, awaited.get(each.identity, each.ready))
     return awaited
 
 
@@ -56,9 +57,9 @@ def recounted(
     return replace(reservation, workloads=merged(reservation.workloads, current))
 
 
-def return_beside(reader: Reader, claim: Claim, workloads: Iterable[str]) -> Return | None:
-    """Return another node's move that has gone back for one of ``workloads`` during the claim's attempt."""
-    keys = set(workloads)
+def return_beside(reader: Reader, claim: Claim, lane: Lane) -> Return | None:
+    """Return another node's move that has gone back for a shared workload during the claim's attempt."""
+    keys = shares_in(lane.workloads).keys()
     if not keys or not isinstance(claim.started_at, datetime):
         return None
     for each in (each for pool in reader.pools() for each in pool.returns.standing):

@@ -36,6 +36,7 @@ from hooks.rotation.move.wording import describe_wait
 from hooks.rotation.move_context import MovingRotation, is_last_chance_for_a_lock
 from hooks.rotation.reports.events import attempt_event, with_period
 from hooks.rotation.reports.move_events import move_started_event, stops_first_event
+from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.sharing import ready_before_other_drains
 from hooks.rotation.steps.deregistration import (
@@ -132,6 +133,7 @@ def move_pods(rotation: MovingRotation) -> Decision:
         )
     else:
         move = record_after(rotation, turns, rotation.unfinished)
+    move = _with_counts_of_other_moves(rotation, move)
     # A sync that follows a crash finds the same progress, and so repeats the deregistration.
     has_progressed = move != rotation.move and not pace.is_scouting(move, workloads)
     writes = (
@@ -156,7 +158,42 @@ def move_pods(rotation: MovingRotation) -> Decision:
             writes += evict(rotation, move, pods[: turn.count + _MAX_REFUSALS], turn.count)
         last = rotation.last_pods_to_evict
         writes += evict(rotation, move, last, len(last))
-    return keep_moving(rotation, move, writes)
+    return replace(keep_moving(rotation, move, writes), annotations=_lower_counts(rotation, move))
+
+
+def _with_counts_of_other_moves(rotation: MovingRotation, move: MoveState) -> MoveState:
+    """Return the record without the Pods that another move of a shared workload has stopped awaiting.
+
+    That move now evicts Pods again, and this one would take their start for the end of its own long wait.
+    """
+    record = rotation.lane.to_verify
+    if record is None or not any(each.is_shared and each.missing for each in rotation.workloads):
+        return move
+    theirs = ready_before_other_drains(rotation.reader, rotation.policy, rotation.claim.name)
+    lower = {e.identity for e in record.workloads if theirs.get(e.identity, e.ready) < e.ready}
+    workloads = (
+        replace(
+            each, workload=each.workload._replace(ready=theirs[each.workload.identity]), since=None
+        )
+        if each.workload.identity in lower
+        else each
+        for each in move.workloads
+    )
+    return replace(move, workloads=tuple(workloads))
+
+
+def _lower_counts(rotation: MovingRotation, move: MoveState) -> Changes:
+    """Return the change by which the verification awaits no Pod that has failed without being moved."""
+    record = rotation.lane.to_verify
+    if record is None:
+        return {}
+    ready = {each.workload.identity: each.workload.ready for each in move.workloads}
+    lowered = tuple(
+        each._replace(ready=min(each.ready, ready.get(each.identity, each.ready)))
+        for each in record.workloads
+    )
+    is_same = lowered == record.workloads
+    return {} if is_same else {names.MOVING: to_annotation(replace(record, workloads=lowered))}
 
 
 def _awaits_other_followers(rotation: MovingRotation) -> bool:

@@ -69,8 +69,8 @@ _CANCELLATIONS: Final = {
         "The rotation was rolled back, because other moves went back. See their MoveReturned Events"
     ),
     Reason.WAITING_AFTER_RETURN: (
-        "The rotation was rolled back, because the new node still has the image and template on which"
-        " earlier moves have failed. Pin the last good image"
+        "The rotation was rolled back, because earlier moves have failed on such a node, or with one of"
+        " its workloads. See their MoveReturned Events. If the image is bad, pin the last good one"
     ),
     Reason.NO_LONGER_DUE: (
         "The rotation was rolled back, because the node no longer needs to be rotated for drift."

@@ -13,7 +13,7 @@ from hooks.rotation.checks.failover import primaries_on
 from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.simultaneous_starts import turn_blocker
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
-from hooks.rotation.checks.workload_checks import shares_still_have_room
+from hooks.rotation.checks.workload_checks import shares_still_have_room, workloads_to_start_with
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.codes import Code, Finding
@@ -107,12 +107,13 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
     if changes_the_choice(view.pool, repairs):
         blocker = polled(Reason.OTHER_SURGES_FIRST, view.now + SHORT_RESYNC_DELAY, _REPAIRS_FIRST)
         return replace(_idle(view, blocker, selection), annotations=store_repairs(view, repairs))
-    if full := shares_still_have_room(candidate):
-        return _idle(view, full, selection)
-    if turn := fresh_drift_blocker(candidate) or turn_blocker(
-        view.obs, view.reader, selection.workloads
+    workloads = workloads_to_start_with(candidate)
+    if turn := (
+        shares_still_have_room(candidate, workloads)
+        or fresh_drift_blocker(candidate)
+        or turn_blocker(view.obs, view.reader, workloads)
     ):
-        return _idle(view, turn, replace(selection, awaited=(claim, selection.workloads)))
+        return _idle(view, turn, replace(selection, awaited=(claim, workloads)))
     is_fallback = mode is Mode.FALLBACK
     # No NodeClaim or Node is changed yet, because every later step relies on the annotation being
     # persisted.
@@ -121,7 +122,7 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
         Reason.FORCEFUL_FALLBACK if is_fallback else Reason.ROTATION_STARTED,
         claim=claim.name,
         annotations=record_rotation_start(view.lane, claim, mode, view.now)
-        | reserve_workloads(view.lane, selection.workloads)
+        | reserve_workloads(view.lane, workloads)
         | _record_circumstances(view, candidate, selection)
         | store_repairs(view, repairs),
         reports=_skipped_node_lines(selection),
