@@ -84,11 +84,10 @@ class MovingRotation(GovernedRotation):
     @lazy
     def _reading(self) -> list[Progress] | ReadError:
         try:
-            workloads = read_progress(
-                self.reader, self.move, self.claim.node_name, self.patience, self.now
-            )
             shared = shares_in(self.lane.workloads)
-            workloads = [replace(each, is_shared=each.record.key in shared) for each in workloads]
+            workloads = read_progress(
+                self.reader, self.move, self.claim.node_name, self.patience, self.now, shared
+            )
             may_force = self._may_stop_pods_first(workloads)
             outcomes = [
                 with_outcome(

@@ -340,7 +340,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
             Row(Step.MOVE_PODS, _always, move.await_api_server, lambda r: r.read_error is not None),
             Row(Step.GO_BACK, _always, way_back.go_back, lambda r: r.has_failed),
             Row(Step.NEXT_ROUND, _always, rounds.next_round, lambda r: r.needs_next_round),
-            Row(Step.DELETE, _always, drain.delete, _may_delete_after_move),
+            Row(Step.DELETE, _always, move.delete_after_move, _may_delete_after_move),
             Row(Step.MOVE_PODS, _always, move.move_pods),
         ),
     ),

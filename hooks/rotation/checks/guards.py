@@ -35,6 +35,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.move.progress import read_progress
 from hooks.rotation.policy.due import fallback_applies, is_due
@@ -220,7 +221,7 @@ def _readiness_refusal(
     if write.mode is not Mode.SURGE:
         refusal = None if may_delete_without_successor(situation, claim) else Reason.FALLBACK_NOT_OK
     elif claim.state is ClaimState.DRAINING and (lane.moves_first or claim.move is not None):
-        refusal = cancellation(situation, claim) or _unfinished_move(reader, write, claim)
+        refusal = cancellation(situation, claim) or _unfinished_move(reader, write, lane, claim)
     else:
         refusal = cancellation(situation, claim) or surge_ready(
             reader, _successor_pools(reader, write), claim, write.successor
@@ -245,14 +246,16 @@ def is_dead(reader: Reader, claim: Claim) -> bool:
     return node is None or not node.ready
 
 
-def _unfinished_move(reader: Reader, write: DeleteRotatedClaim, claim: Claim) -> Reason | None:
+def _unfinished_move(
+    reader: Reader, write: DeleteRotatedClaim, lane: Lane, claim: Claim
+) -> Reason | None:
     """Return why the old node is still needed as the way back, or None if the Pods are replaced."""
     move = claim.move
     if not isinstance(move, MoveState) or not move.is_advancing:
         return Reason.MOVING_PODS
-    workloads = read_progress(
-        reader, move, claim.node_name, write.policy.safety.recovery_timeout, write.now
-    )
+    timeout = write.policy.safety.recovery_timeout
+    shared = shares_in(lane.workloads)
+    workloads = read_progress(reader, move, claim.node_name, timeout, write.now, shared)
     is_awaited = any(each.outstanding for each in workloads)
     # No new Pod can start while its predecessor is stuck on the old node, so nothing could go back.
     frees_stuck_pod = any(each.needs_deletion for each in workloads)

@@ -78,6 +78,9 @@ def _is_late(workload: Progress, timeout: timedelta, now: datetime) -> bool:
         return False
     # No Pod reaches its deadline if none is created, or if the Pods keep being replaced.
     allowed = max((seconds(record.limit), *(each.deadline - each.since for each in awaited)))
+    # Another move may have evicted the Pod only a moment ago.
+    if workload.is_shared and awaited:
+        allowed *= 2
     return waited > allowed + seconds(record.time_to_stop)
 
 

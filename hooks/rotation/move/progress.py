@@ -6,13 +6,14 @@ previous replacement is Ready.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from hooks.rotation.health.controllers import belongs_to, is_restarted, read_health, read_pods
 from hooks.rotation.health.verdict import Terms, judge
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
@@ -140,11 +141,20 @@ def is_counted(pod: Pod, old_node: str, timeout: timedelta, now: datetime) -> bo
 
 
 def read_progress(
-    reader: Reader, move: MoveState, old_node: str, timeout: timedelta, now: datetime
+    reader: Reader,
+    move: MoveState,
+    old_node: str,
+    timeout: timedelta,
+    now: datetime,
+    shared: Container[str] = (),
 ) -> list[Progress]:
-    """Return the state of each workload of the move. Raise ReadError if a workload cannot be read."""
+    """Return the state of each workload of the move. Raise ReadError if a workload cannot be read.
+
+    ``shared`` has the keys of the workloads that other rotations may move at the same time.
+    """
     workloads = [
-        _read_workload(reader, move, each, old_node, timeout, now) for each in move.workloads
+        _read_workload(reader, move, each, old_node, timeout, now, is_shared=each.key in shared)
+        for each in move.workloads
     ]
     # Whether a Pod is healthy does not depend on its neighbours, but its time and its cause do.
     working_nodes = {verdict.pod.node_name for each in workloads for verdict in each.healthy}
@@ -177,6 +187,8 @@ def _read_workload(
     old_node: str,
     timeout: timedelta,
     now: datetime,
+    *,
+    is_shared: bool,
 ) -> Progress:
     workload = record.workload
     members = read_members(reader, workload, (old_node, move.successor))
@@ -184,17 +196,24 @@ def _read_workload(
     on_old_node = [pod for pod in pods if pod.node_name == old_node]
     # A Pod that was created in the second in which the move began may already have been on the old node.
     new = [pod for pod in pods if pod.is_newer(move.started) and pod.node_name != old_node]
-    others = (pod for pod in pods if not pod.is_newer(move.started) or pod.node_name == old_node)
+    others = [pod for pod in pods if not pod.is_newer(move.started) or pod.node_name == old_node]
     record = with_restarted_version(record, new, move.started)
     if seconds(record.grace) > timeout:
         record = _with_time_to_stop(reader, record, old_node, now)
     replacements = [judge_replacement(pod, move, record, timeout, now) for pod in new]
     ready = members.ready_elsewhere + sum(each.is_healthy for each in replacements)
-    ready += sum(is_counted(pod, old_node, timeout, now) for pod in others)
+    unready = [pod for pod in others if not is_counted(pod, old_node, timeout, now)]
+    ready += len(others) - len(unready)
     target = workload.ready
     if members.wanted is not None:
         # An autoscaler may have added Pods, which must not make up for the evicted ones, or removed some.
         target = min(max(target, ready), members.wanted)
+        # Otherwise each lane in turn would wait for a Pod that has failed without being moved.
+        if is_shared:
+            old = (
+                p for p in unready if not p.is_newer(min(move.started, add_clamped(now, -timeout)))
+            )
+            target = min(target, members.wanted - sum(1 for _ in old))
     progress = Progress(
         record=replace(record, workload=workload._replace(ready=max(target, workload.ready))),
         target=target,
@@ -205,6 +224,7 @@ def _read_workload(
         to_move=[pod for pod in movable_pods(on_old_node, now) if pod.name not in record.staying],
         replacements=replacements,
         is_given_up=record.is_given_up,
+        is_shared=is_shared,
         is_restarted=is_restarted(reader, workload, on_old_node),
     )
     progress = replace(progress, stuck=_stuck_pods(reader, progress, old_node, now))

@@ -35,8 +35,7 @@ def ready_before_other_drains(
     for lane in (lane for pool in pools for lane in pool.lanes if not lane.is_waiting):
         record = lane.to_verify if lane.delete_decided else lane.pending_verification
         for each in record.workloads if record is not None and record.claim != claim else ():
-            # A move lowers its number if a Pod that no rotation has touched stays unready.
-            awaited[each.identity] = min(each.ready, awaited.get(each.identity, each.ready))
+            awaited[each.identity] = max(each.ready, awaited.get(each.identity, 0))
     return awaited
 
 

@@ -44,7 +44,7 @@ from hooks.rotation.steps.deregistration import (
     return_needed_node,
     skipped_wait_events,
 )
-from hooks.rotation.steps.drain import await_head_start, free_successor
+from hooks.rotation.steps.drain import await_head_start, delete, free_successor
 from hooks.rotation.steps.protect import protect, protect_successor
 
 _USUAL_START_TIME: Final = timedelta(minutes=1)
@@ -133,7 +133,6 @@ def move_pods(rotation: MovingRotation) -> Decision:
         )
     else:
         move = record_after(rotation, turns, rotation.unfinished)
-    move = _with_counts_of_other_moves(rotation, move)
     # A sync that follows a crash finds the same progress, and so repeats the deregistration.
     has_progressed = move != rotation.move and not pace.is_scouting(move, workloads)
     writes = (
@@ -158,36 +157,20 @@ def move_pods(rotation: MovingRotation) -> Decision:
             writes += evict(rotation, move, pods[: turn.count + _MAX_REFUSALS], turn.count)
         last = rotation.last_pods_to_evict
         writes += evict(rotation, move, last, len(last))
-    return replace(keep_moving(rotation, move, writes), annotations=_lower_counts(rotation, move))
+    return replace(keep_moving(rotation, move, writes), annotations=_lower_counts(rotation))
 
 
-def _with_counts_of_other_moves(rotation: MovingRotation, move: MoveState) -> MoveState:
-    """Return the record without the Pods that another move of a shared workload has stopped awaiting.
-
-    That move now evicts Pods again, and this one would take their start for the end of its own long wait.
-    """
-    record = rotation.lane.to_verify
-    if record is None or not any(each.is_shared and each.missing for each in rotation.workloads):
-        return move
-    theirs = ready_before_other_drains(rotation.reader, rotation.policy, rotation.claim.name)
-    lower = {e.identity for e in record.workloads if theirs.get(e.identity, e.ready) < e.ready}
-    workloads = (
-        replace(
-            each, workload=each.workload._replace(ready=theirs[each.workload.identity]), since=None
-        )
-        if each.workload.identity in lower
-        else each
-        for each in move.workloads
-    )
-    return replace(move, workloads=tuple(workloads))
+def delete_after_move(rotation: MovingRotation) -> Decision:
+    """Delete the old NodeClaim, whose Pods have been replaced."""
+    return replace(delete(rotation), annotations=_lower_counts(rotation))
 
 
-def _lower_counts(rotation: MovingRotation, move: MoveState) -> Changes:
+def _lower_counts(rotation: MovingRotation) -> Changes:
     """Return the change by which the verification awaits no Pod that has failed without being moved."""
     record = rotation.lane.to_verify
     if record is None:
         return {}
-    ready = {each.workload.identity: each.workload.ready for each in move.workloads}
+    ready = {each.record.workload.identity: max(each.target, 1) for each in rotation.workloads}
     lowered = tuple(
         each._replace(ready=min(each.ready, ready.get(each.identity, each.ready)))
         for each in record.workloads

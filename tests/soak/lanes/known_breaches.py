@@ -19,5 +19,4 @@ _RELEASE_ON_FAULTY_NODES = KnownFailure(
 )
 KNOWN_IN_WIDE_STORMS: Mapping[int, Sequence[KnownFailure]] = {
     10: [_RELEASE_ON_FAULTY_NODES],
-    47: [_RELEASE_ON_FAULTY_NODES],
 }
