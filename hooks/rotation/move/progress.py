@@ -210,10 +210,9 @@ def _read_workload(
         target = min(max(target, ready), members.wanted)
         # Otherwise each lane in turn would wait for a Pod that has failed without being moved.
         if is_shared:
-            old = (
-                p for p in unready if not p.is_newer(min(move.started, add_clamped(now, -timeout)))
-            )
-            target = min(target, members.wanted - sum(1 for _ in old))
+            # A younger one may be the scout of another move, which has yet to go back.
+            since = min(move.started, add_clamped(now, -2 * timeout))
+            target = min(target, members.wanted - sum(not pod.is_newer(since) for pod in unready))
     progress = Progress(
         record=replace(record, workload=workload._replace(ready=max(target, workload.ready))),
         target=target,
