@@ -1,41 +1,44 @@
 """A new image for a NodePool of 200 nodes with one Deployment on every node, beside tuned Karpenter.
 
-The cluster is the embedded one, and the hook server is the real process. Windows last four hours each night.
+noderotation needs two nights, so its hook server runs against the embedded cluster and that cluster's clock.
+Tuned Karpenter needs a part of one window, and is the real program on a real control plane.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from datetime import datetime, timedelta
+from collections.abc import Callable, Iterator, Sequence
+from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
 import pytest
 
+from benchmarks.fleet.arms import TEMPLATE_CHANGE
 from benchmarks.scale.crowd import ENVIRONMENT
 from benchmarks.scale.stage import LargeStage
-from hooks import names
 from simulator.cluster.objects import name_of
-from simulator.verdict.queries import is_ready
+from simulator.verdict.history import Change
+from simulator.verdict.queries import is_ready, label
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.history import Recorder
+from tests.e2e.programs import programs
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import ALWAYS_OPEN, policy
 from tests.scenarios.recommended import default_disruption
-from tests.scenarios.stage import Object
+from tests.scenarios.stage import Api, Object
 from tests.scenarios.wide import budget_of, fewest_ready, most_moves_at_once
 from tests.support.recommended import RECOMMENDED_SPEC
+from tests.support.waiting import wait_until
 from tests.twin.playing import PACE
 
 POOL: Final = "large"
 NODES: Final = 200
 SMALL_APPS: Final = 30
 DATABASES: Final = 5
+PODS: Final = 490
 WINDOW: Final = ALWAYS_OPEN | {"start": "04:00", "end": "08:00"}
-OUTSIDE_THE_WINDOW: Final = {
-    "nodes": "0",
-    "reasons": ["Drifted"],
-    "schedule": "0 8 * * *",
-    "duration": "20h",
-}
+LONGEST: Final = 4 * 3600
+"""Seconds that Karpenter may take, which is one window."""
 MORE_LAUNCHES: Final = 1.05
 MORE_EVICTIONS: Final = 1.10
 LONGEST_SYNC: Final = 2.0
@@ -71,67 +74,83 @@ def _workloads() -> Iterator[Object]:
         yield from (database, budget_of(database, 1))
 
 
-def _claims(stage: EmbeddedStage) -> set[str]:
-    return set(map(name_of, stage.api.find("NodeClaim")))
+def _claims(api: Api) -> set[str]:
+    return set(map(name_of, api.find("NodeClaim")))
 
 
-def _fill(stage: EmbeddedStage, *budgets: Object) -> None:
+def _fill(
+    api: Api, machines: Object, wait_for_pods: Callable[[int], None], *budgets: Object
+) -> None:
     pool = node_pool(POOL, Shape(lifetime="Never"))
     pool["spec"]["disruption"] = default_disruption(*budgets)
-    machines = node_class(POOL)
-    machines["spec"]["image"] = "first"
     wide, budget, *others = _workloads()
-    stage.api.apply_objects(machines, pool, wide, budget)
-    stage.pause(600)
+    api.apply_objects(machines, pool, wide, budget)
+    wait_for_pods(2 * NODES)
     # The scheduler spreads these over the existing nodes.
-    stage.api.apply_objects(*others)
-    stage.pause(600)
-    assert all(map(is_ready, stage.api.find("Pod")))
-    assert len(_claims(stage)) == NODES
+    api.apply_objects(*others)
+    wait_for_pods(PODS)
+    assert len(_claims(api)) == NODES
 
 
-def _replace_all(stage: EmbeddedStage) -> Figures:
-    old = _claims(stage)
-    pods = set(map(_uid, stage.api.find("Pod")))
-    begun = stage.changes[-1].revision
-    opens: datetime = stage.now().replace(hour=4, minute=0, second=0, microsecond=0)
-    stage.api.patch("KWOKNodeClass", POOL, {"spec": {"image": "second"}})
-    stage.wait_until("all old nodes are gone", lambda: not old & _claims(stage), 3 * 86400)
-    hours = (stage.now() - opens) / timedelta(hours=1)
-    stage.pause(900)
-    assert all(map(is_ready, stage.api.find("Pod")))
-    changes = stage.changes
+def _all_are_ready(api: Api, count: int) -> bool:
+    pods = api.find("Pod", labelSelector="app")
+    return len(pods) == count and all(map(is_ready, pods))
+
+
+def _figures(changes: Sequence[Change], begun: int, took: timedelta) -> Figures:
     added = [each for each in changes if each.revision > begun and each.type == "ADDED"]
-    new_pods = (
-        e.object for e in added if e.kind == "Pod" and "app" in e.object["metadata"]["labels"]
-    )
     return Figures(
-        round(hours, 2),
+        round(took / timedelta(hours=1), 2),
         launches=sum(each.kind == "NodeClaim" for each in added),
         # Each Pod that leaves is replaced by exactly one.
-        evictions=len(set(map(_uid, new_pods)) - pods),
+        evictions=sum(each.kind == "Pod" and bool(label(each.object, "app")) for each in added),
         fewest_ready=fewest_ready(changes, f"{POOL}-wide", begun),
     )
 
 
-def _uid(pod: Object) -> str:
-    return str(pod["metadata"]["uid"])
-
-
 @pytest.fixture(scope="module")
 def karpenters() -> Figures:
-    with EmbeddedStage(POOL, pace=PACE) as stage:
-        stage.api.delete("DecoratorController", names.DECORATOR_CONTROLLER)
-        _fill(stage, OUTSIDE_THE_WINDOW)
-        figures = _replace_all(stage)
+    """Open the window by removing the budgets that keep Karpenter from disrupting nodes outside it."""
+    with ControlPlane(programs()) as plane:
+        api = plane.api
+
+        def wait_for_pods(count: int) -> None:
+            wait_until("all Pods are Ready", lambda: _all_are_ready(api, count), LONGEST, every=5)
+
+        _fill(api, node_class(POOL), wait_for_pods, {"nodes": "0"})
+        old = _claims(api)
+        with Recorder(api, ("Pod", "NodeClaim")) as history:
+            begun, opened = max(each.revision for each in history.changes), datetime.now(UTC)
+            window = {"disruption": {"budgets": [{"nodes": "10%"}]}}
+            api.patch("NodePool", POOL, {"spec": TEMPLATE_CHANGE["spec"] | window})
+            wait_until("all old nodes are gone", lambda: not old & _claims(api), LONGEST, every=10)
+            took = datetime.now(UTC) - opened
+            wait_for_pods(PODS)
+            history.catch_up()
+            changes = sorted(history.changes, key=lambda each: each.revision)
+    figures = _figures(changes, begun, took)
     print(f"\nTuned Karpenter: {figures}")
     return figures
+
+
+def _replace_all(stage: EmbeddedStage) -> Figures:
+    old, begun = _claims(stage.api), stage.changes[-1].revision
+    opens = stage.now().replace(hour=4, minute=0, second=0, microsecond=0)
+    stage.api.patch("KWOKNodeClass", POOL, {"spec": {"image": "second"}})
+    stage.wait_until("all old nodes are gone", lambda: not old & _claims(stage.api), 3 * 86400)
+    took = stage.now() - opens
+    stage.pause(900)
+    assert _all_are_ready(stage.api, PODS)
+    return _figures(stage.changes, begun, took)
 
 
 @pytest.fixture(scope="module")
 def ours() -> Figures:
     with LargeStage(POOL, pace=PACE) as stage:
-        _fill(stage)
+        machines = node_class(POOL)
+        machines["spec"]["image"] = "first"
+        _fill(stage.api, machines, lambda _: stage.pause(600))
+        assert _all_are_ready(stage.api, PODS)
         stage.install()
         rules = policy(POOL)
         selector = {"nodePoolSelector": rules["spec"]["nodePoolSelector"]}

@@ -12,8 +12,10 @@ from simulator.verdict.history import Object
 from simulator.verdict.order import cooldown_kept, earliest_first
 from simulator.verdict.repairs import fails_because_of
 from simulator.verdict.windows import inside_the_windows
+from simulator.verdict.workloads import one_rotation_per_workload
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import GOOD, POOL, HistoryBuilder, Step, history_of
+from tests.simulator.verdict.safety_histories import Story
 from tests.simulator.verdict.test_order import cools_for, next_one, older, waits
 
 OWNED: Object = {"ownerReferences": [{"kind": "ReplicaSet", "name": "web", "uid": "web"}]}
@@ -71,3 +73,24 @@ def test_a_pod_must_show_the_symptom_of_its_nodes_fault(
 ) -> None:
     pod = {"metadata": OWNED, "spec": {"containers": [{"image": "web"}]}, "status": status}
     assert fails_because_of({"metadata": {"annotations": fault}}, pod) is fails
+
+
+@pytest.mark.parametrize("missing", [None, "fault", "drift", "failure"])
+def test_only_pods_that_a_bad_image_has_killed_may_leave_two_nodes_at_once(
+    missing: str | None,
+) -> None:
+    story = Story()
+    story.scale("web", 2)
+    for name in ("a", "b"):
+        story.node(name)
+        story.pod(f"web-{name}", name, ready=missing == "failure")
+        status = story.objects["Pod", f"web-{name}"]["status"] | {"phase": "Running"}
+        story.put("Pod", f"web-{name}", status=status)
+        if missing != "fault":
+            story.put("Node", name, metadata={"annotations": {READY_AFTER: "never"}})
+        if missing != "drift":
+            story.put("NodeClaim", name, status={"nodeName": name} | histories.condition("Drifted"))
+    for name in ("a", "b"):
+        story.annotate("NodeClaim", name, state="draining")
+        story.leave("NodeClaim", name)
+    assert len(one_rotation_per_workload(story.case())) == (0 if missing is None else 1)
