@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -86,12 +87,12 @@ def forecast_next_image(
         pool: tuple(replace(node, claim=as_drifted(node.claim, now)) for node in nodes)
         for pool, nodes in known.items()
     }
-    test = _Test(replace(fleet, claims=claims), policies.keys(), now, assumed)
-    result = test.run(GOAL, drifted)
+    test = _Test(replace(fleet, claims=claims), policies.keys(), now, assumed, drifted)
+    result = test.run(GOAL)
     if not result.slow:
         return result
     with suppress(ForecastTooLarge):
-        result = test.run(SHORTEST_SPAN, drifted)
+        result = test.run(SHORTEST_SPAN)
     if len(claims) >= _MAX_NODES_FOR_TRIALS:
         return result
     return replace(result, remedy=test.remedy({policies[name] for name in result.slow}))
@@ -103,9 +104,10 @@ class _Test:
     pools: Collection[str]
     now: datetime
     assumed: Assumptions
+    known: ExistingNodes
 
-    def run(self, span: timedelta, known: ExistingNodes | None = None) -> NextImage:
-        states = initial_states_of(self.fleet, self.now, known=known)
+    def run(self, span: timedelta) -> NextImage:
+        states = initial_states_of(self.fleet, self.now, known=self.known)
         results = simulate(states, self.now, replace(self.assumed, span=span))
         existing = {p: [n for n in results.get(p, ()) if not n.generation] for p in self.pools}
         free = {pool: list(filter(_is_free, nodes)) for pool, nodes in existing.items()}
@@ -119,14 +121,31 @@ class _Test:
     def remedy(self, slow: Collection[Policy]) -> str:
         """Return the first changes to the ``slow`` policies that are enough, or ""."""
         ladders = {policy.name: list(_ever_faster(policy))[:_MAX_TRIALS] for policy in slow}
-        for step in range(max(map(len, ladders.values()))):
-            tried = {n: each[min(step, len(each) - 1)] for n, each in ladders.items() if each}
-            policies = tuple(
-                tried[p.name][1] if p.name in tried else p for p in self.fleet.policies
-            )
-            if not replace(self, fleet=replace(self.fleet, policies=policies)).run(GOAL).slow:
-                return _instructions({name: text for name, (text, _) in tried.items()})
-        return ""
+        steps = [
+            {name: each[min(step, len(each) - 1)] for name, each in ladders.items() if each}
+            for step in range(max(map(len, ladders.values())))
+        ]
+        base = self
+        # Only the first change can affect what a node reserves. The others are matters of timing.
+        if steps and any(map(_lacks_sharing, slow)):
+            states = initial_states_of(self.changed(steps[0]).fleet, self.now)
+            base = replace(self, known={each.obs.pool.name: each.lives for each in states})
+        # Each step includes those before it, so the search can skip some.
+        first = bisect_left(steps, x=True, key=lambda step: not base.changed(step).run(GOAL).slow)
+        if first == len(steps):
+            return ""
+        return _instructions({name: text for name, (text, _) in steps[first].items()})
+
+    def changed(self, changes: Mapping[str, tuple[str, Policy]]) -> _Test:
+        """Return the same test with other policies, given by name."""
+        policies = (changes[p.name][1] if p.name in changes else p for p in self.fleet.policies)
+        return replace(self, fleet=replace(self.fleet, policies=tuple(policies)))
+
+
+def _lacks_sharing(policy: Policy) -> bool:
+    return (
+        not policy.recreate and policy.unavailable_percent < RECOMMENDED_POLICY.unavailable_percent
+    )
 
 
 def _is_free(node: SimulatedNode) -> bool:
@@ -140,7 +159,7 @@ def _ever_faster(policy: Policy) -> Iterator[tuple[str, Policy]]:
     """Yield policies that each add a change to the one before, with all their changes as an instruction."""
     done: list[str] = []
     percent = RECOMMENDED_POLICY.parallelism_percent
-    if not policy.recreate and policy.unavailable_percent < percent:
+    if _lacks_sharing(policy):
         lanes = policy.parallelism_percent or (percent if policy.parallelism == 1 else 0)
         fields = "surge.maxUnavailable"
         fields = (
