@@ -6,6 +6,7 @@ restarts the worker for being slow. :mod:`hooks.wiring` builds the application t
 
 from __future__ import annotations
 
+import gc
 import math
 from collections.abc import Callable
 from typing import Final
@@ -100,7 +101,11 @@ class _Server(BaseApplication):
 
     @override
     def load(self) -> WsgiApp:
-        return self._load()
+        app = self._load()
+        # The imported modules live as long as the process. Without this, the garbage collector scans them
+        # several times in each sync of a large NodePool.
+        gc.freeze()
+        return app
 
 
 def run(
