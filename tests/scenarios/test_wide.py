@@ -313,3 +313,22 @@ def test_a_lost_response_does_not_let_a_stopped_move_try_again_at_once() -> None
         night.roll_out(TWO_THIRDS)
         night.await_the_returns()
         assert (stage.lost, len(night.returns)) == (3, 1)
+
+
+@pytest.mark.slow_except("three lanes")
+@pytest.mark.parametrize("surge", [{}, TWO_THIRDS], ids=["one lane", "three lanes"])
+def test_a_release_that_works_on_other_nodes_does_not_hide_bad_ones(surge: Object) -> None:
+    with night_of(wide_deployment(POOL, 6), pace=SLOW) as night:
+        night.pause_after_the_canary()
+        kept = night.old & night.claims
+        night.break_new_nodes(READY_AFTER, "never")
+        night.roll_out(surge, patience="2m")
+        night.stage.wait_until("a Pod has been evicted", lambda: night.ready < night.replicas)
+        night.stage.pause(20)
+        release = {
+            "template": {"metadata": {"annotations": {"version": "2"}}},
+            "strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": "75%"}},
+        }
+        night.stage.api.patch("Deployment", APP, {"spec": release}, "default")
+        night.stage.pause(1500)
+        assert (kept - night.claims, night.ready) == (set(), night.replicas)

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.health.soak import has_relapsed, soak_end
 from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge
+from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.policy import Safety
@@ -16,7 +17,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.verdicts import Cause, Sign, Verdict
 from hooks.rotation.move import overlap
 from hooks.rotation.move.progress import Progress
-from hooks.rotation.move.terms import seconds
+from hooks.rotation.move.terms import is_new_version, seconds
 
 
 def with_outcome(
@@ -91,6 +92,9 @@ def _outcome_of_late(reader: Reader, late: Progress, move: MoveState, now: datet
     if is_elsewhere and late.unhealthy and record.left and record.left >= record.pods:
         # This move has evicted none of the Pods, so it has nothing to take back.
         return replace(late, record=replace(record, is_given_up=True))
+    # A release that has long been healthy on other nodes is no excuse. Its Pods go back in the next sync.
+    if working := _releases_that_work_elsewhere(late):
+        return replace(late, record=replace(record, versions=(*record.versions, *working)))
     if late.returnable:
         worst = min(late.returnable, key=lambda each: (not each.is_failing, each.deadline))
         # A second Pod can fail because the old Pod, which still runs, has a lock.
@@ -109,6 +113,14 @@ def _outcome_of_late(reader: Reader, late: Progress, move: MoveState, now: datet
     # The move continues once the lower number is stored.
     smaller = record.workload._replace(ready=late.ready)
     return replace(late, record=replace(record, workload=smaller))
+
+
+def _releases_that_work_elsewhere(late: Progress) -> list[str]:
+    """Return the new versions that are not healthy on some nodes, but are healthy on another."""
+    failing = [each.pod for each in late.unhealthy if is_new_version(each.pod, late.record)]
+    nodes = {pod.node_name for pod in failing}
+    working = {version_hash(each.pod) for each in late.healthy if each.pod.node_name not in nodes}
+    return sorted(working.intersection(map(version_hash, failing)))
 
 
 def _failed(workload: Progress, sign: Sign, cause: Cause, now: datetime) -> Progress:

@@ -14,7 +14,7 @@ from multiprocessing import get_context
 import click
 import structlog
 
-from tests.soak.lanes.known_breaches import KNOWN_BREACHES, KNOWN_IN_WIDE_STORMS
+from tests.soak.lanes.known_breaches import KNOWN_BREACHES
 from tests.soak.lanes.storm import MOVED, WENT_BACK, LargeStorm, WideStorm, moves_first, weather
 from tests.support.known_failures import unexpected
 
@@ -68,7 +68,7 @@ def main(
     goal = MOVED if move_first else "rotations"
     seeds = (seed for seed in count(first) if move_first in {None, moves_first(seed)})
     for seed, (breaches, counted) in _storms(seeds, jobs, wide=wide):
-        known = {None: KNOWN_BREACHES, "small": KNOWN_IN_WIDE_STORMS}.get(wide, {}).get(seed, ())
+        known = () if wide else KNOWN_BREACHES.get(seed, ())
         broken = unexpected(breaches, known)
         causes = (f"known failure: {one.cause}" for one in known)
         click.echo(f"seed {seed}: ", nl=False)

@@ -12,11 +12,3 @@ _RELEASE_IN_MID_MOVE = KnownFailure(
 )
 KNOWN_BREACHES: Mapping[int, Sequence[KnownFailure]] = {171: [_RELEASE_IN_MID_MOVE]}
 """The only breaches that each of these storms may have, by its seed."""
-
-_RELEASE_ON_FAULTY_NODES = KnownFailure(
-    "The Pods of a release in mid-move are not awaited if they fail, so the old node is deleted.",
-    r"replaced_before_the_delete: storm-a-\S+ was deleted although Deployment storm-a-wide had not",
-)
-KNOWN_IN_WIDE_STORMS: Mapping[int, Sequence[KnownFailure]] = {
-    10: [_RELEASE_ON_FAULTY_NODES],
-}
