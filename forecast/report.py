@@ -13,6 +13,7 @@ from forecast.drift_outlook import DriftOutlook
 from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.alone import build_alone
+from forecast.model.bottleneck import describe_strict_pdb
 from forecast.model.comparison import Comparison, compare
 from forecast.model.draining import DrainingNode, draining_nodes
 from forecast.model.event_queue import ProgressCallback
@@ -235,7 +236,7 @@ def _closing_notes(plan: PoolPlan) -> Iterator[Note]:
     """Yield a note if the plan counts on the Jobs of more nodes than can be closed to new ones."""
     jobs = None if plan.policy is None else plan.policy.jobs
     existing = [life for life in plan.lives if not life.generation]
-    busy = sum(life.counts_on_job or life.load.job_wait is not None for life in existing)
+    busy = sum(life.waits_for_jobs for life in existing)
     if jobs and busy > (limit := max_closed_nodes(jobs, len(existing))):
         yield Note(
             f"{busy} nodes of NodePool {plan.pool.name} run Jobs, and jobs.maxClosedNodes keeps new Jobs"
@@ -253,6 +254,9 @@ def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
         if any(life.load.room_elsewhere_from for life in each.lives):
             yield _successor_note(fleet, each)
         yield from _closing_notes(each)
+        name = each.pool.name
+        if each.policy and (text := describe_strict_pdb(fleet, name, each.policy, each.lives)):
+            yield Note(text, name, "pace")
     if alone.until < plan.until:
         yield Note(
             "Too many nodes expire to simulate them all, so the figures for Karpenter alone and the"

@@ -90,6 +90,13 @@ def own_recreate_policy(policy: Policy) -> PolicyChange:
     )
 
 
+def lacks_sharing(policy: Policy) -> bool:
+    """Return whether the recommended ``surge.maxUnavailable`` would allow more than the policy does."""
+    if policy.recreate:
+        return False
+    return policy.unavailable_percent < RECOMMENDED_POLICY.unavailable_percent
+
+
 def ever_wider_windows(policy: Policy) -> Iterator[tuple[str, tuple[Window, ...]]]:
     """Yield instructions for longer or more maintenance windows, with their results, up to all hours."""
     single = list(_window_changes(policy))
@@ -112,7 +119,7 @@ def _timing_changes(policy: Policy, pool_size: int) -> Iterator[PolicyChange]:
     if not policy.recreate and lanes < _MAX_PARALLELISM:
         more = min(2 * lanes, _MAX_PARALLELISM)
         yield PolicyChange(f"set surge.parallelism to {more}", policy.with_parallelism(more))
-    if lanes > 1 and not policy.unavailable_percent:
+    if lanes > 1 and lacks_sharing(policy):
         percent = RECOMMENDED_POLICY.unavailable_percent
         sharing = replace(policy, unavailable_percent=percent)
         yield PolicyChange(f'set surge.maxUnavailable to "{percent}%"', sharing, affects_nodes=True)

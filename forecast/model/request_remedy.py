@@ -15,11 +15,12 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from forecast.model.fleet import Fleet
-from forecast.model.policy_changes import SHORT_PAUSE, ever_wider_windows
+from forecast.model.policy_changes import SHORT_PAUSE, ever_wider_windows, lacks_sharing
 from forecast.model.remedies import with_policy
 from forecast.model.request_blockers import without_blockers
 from forecast.model.request_outcomes import QUEUE_CAUSES, Outcome
 from forecast.model.simulation import InitialPoolState
+from forecast.recommended import RECOMMENDED_POLICY
 from forecast.wording import all_named
 from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.lane import MAX_LANES
@@ -27,6 +28,7 @@ from hooks.rotation.model.policy import Policy, Safety
 
 _MAX_SIMULATED_NODES: Final = 10_000
 """After so many nodes in all trials together, the remaining changes stay at full strength."""
+_SHARE: Final = RECOMMENDED_POLICY.unavailable_percent
 
 
 class Change(NamedTuple):
@@ -48,6 +50,36 @@ class Trials(NamedTuple):
     """Returns the requested NodeClaims that still exist at the deadline."""
 
 
+class _Variants:
+    """Applies changes to the NodePools of a fleet."""
+
+    def __init__(self, fleet: Fleet, trials: Trials) -> None:
+        self._fleet = fleet
+        self._trials = trials
+        self._examined: dict[frozenset[str], Sequence[InitialPoolState]] = {}
+
+    def states_with(self, changes: Iterable[Change | None]) -> Sequence[InitialPoolState]:
+        """Return the NodePools as they are after the changes."""
+        made = list(filter(None, changes))
+        # Only this change affects what a node reserves, so only it needs another look at all Pods.
+        sharing = frozenset(each.name for each in made if "unavailable_percent" in each.values)
+        if sharing not in self._examined:
+            self._examined[sharing] = self._trials.states_of(self._with_sharing_in(sharing))
+        states = self._examined[sharing]
+        for change in made:
+            states = [_with_change(state, change) for state in states]
+        return states
+
+    def _with_sharing_in(self, names: Collection[str]) -> Fleet:
+        if not names:
+            return self._fleet
+        policies = list(self._fleet.policies)
+        for index, policy in enumerate(policies):
+            if isinstance(policy, Policy) and policy.name in names:
+                policies[index] = replace(policy, unavailable_percent=_SHARE)
+        return replace(self._fleet, policies=tuple(policies))
+
+
 def find_changes(
     fleet: Fleet, late: Sequence[Outcome], trials: Trials
 ) -> tuple[list[str], frozenset[str]]:
@@ -60,34 +92,36 @@ def find_changes(
     ]
     while True:
         unblocked, instructions = without_blockers(fleet, blocked, trials.now)
-        states = trials.states_of(unblocked)
+        variants = _Variants(unblocked, trials)
+        states = variants.states_with(())
         ladders = [each for each in _ladders(states, names, trials.now, trials.by) if each]
-        best = trials.late_with(_changed(states, (ladder[-1] for ladder in ladders)))
+        best = trials.late_with(variants.states_with(ladder[-1] for ladder in ladders))
         if len(best) >= len(names):
             return [], names
         # A node that is late anyway keeps its protection.
         saved = [claim for claim in blocked if claim.name not in best]
         if saved == blocked:
-            changes, best = _weaken(states, ladders, best, trials)
+            changes, best = _weaken(variants, ladders, best, trials)
             return [*instructions, *_instructions(changes)], best
         blocked = saved
 
 
 def _weaken(
-    states: Sequence[InitialPoolState],
+    variants: _Variants,
     ladders: Sequence[Sequence[Change]],
     late: frozenset[str],
     trials: Trials,
 ) -> tuple[list[Change], frozenset[str]]:
     """Return the mildest changes that make no further node late, and the NodeClaims that are late then."""
     chosen: list[Change | None] = [ladder[-1] for ladder in ladders]
-    trials_left = _MAX_SIMULATED_NODES // max(1, sum(len(state.lives) for state in states))
+    nodes = sum(len(state.lives) for state in variants.states_with(()))
+    trials_left = _MAX_SIMULATED_NODES // max(1, nodes)
 
     def adopt(index: int, milder: Change | None) -> bool:
         nonlocal chosen, late, trials_left
         trials_left -= 1
         tried = [*chosen[:index], milder, *chosen[index + 1 :]]
-        if trials_left < 0 or (result := trials.late_with(_changed(states, tried))) - late:
+        if trials_left < 0 or (result := trials.late_with(variants.states_with(tried))) - late:
             return False
         chosen = tried
         late = result
@@ -147,6 +181,8 @@ def _policy_ladders(policy: Policy, now: datetime, by: datetime) -> Iterator[lis
         for lanes in range(policy.parallelism + 1, MAX_LANES + 1)
         if not policy.recreate
     ]
+    if lacks_sharing(policy):
+        yield [change(f'set surge.maxUnavailable to "{_SHARE}%"', unavailable_percent=_SHARE)]
     kept = tuple(each for each in policy.exclusions if each.end <= now or by <= each.start)
     if kept != policy.exclusions:
         yield [change("remove the exclusions that begin before the deadline", exclusions=kept)]
@@ -154,14 +190,6 @@ def _policy_ladders(policy: Policy, now: datetime, by: datetime) -> Iterator[lis
         yield [change("set suspend to false", suspend=False)]
     if policy.dry_run:
         yield [change("set dryRun to false", dry_run=False)]
-
-
-def _changed(
-    states: Sequence[InitialPoolState], changes: Iterable[Change | None]
-) -> Sequence[InitialPoolState]:
-    for change in filter(None, changes):
-        states = [_with_change(state, change) for state in states]
-    return states
 
 
 def _with_change(state: InitialPoolState, change: Change) -> InitialPoolState:

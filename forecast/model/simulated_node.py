@@ -347,6 +347,11 @@ class SimulatedNode:
         return self.load.awaits_jobs and self.rotation is not None and not self.rotation.last_chance
 
     @property
+    def waits_for_jobs(self) -> bool:
+        """Whether a Job, protected or not, can delay the node's rotation."""
+        return self.counts_on_job or self.load.job_wait is not None
+
+    @property
     def has_unmovable_pods(self) -> bool:
         """Whether Pods block this node's rotation, because they cannot be evicted or fit on no new node."""
         blocking_codes = {Reason.NO_SUCCESSOR_POSSIBLE, Reason.DRAIN_CANNOT_END}

@@ -10,10 +10,11 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from forecast.inputs import as_drifted
+from forecast.model.bottleneck import describe_strict_pdb
 from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.fleet import Fleet
 from forecast.model.plan import ExistingNodes, initial_states_of
-from forecast.model.policy_changes import SHORT_PAUSE, ever_wider_windows
+from forecast.model.policy_changes import SHORT_PAUSE, ever_wider_windows, lacks_sharing
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate
 from forecast.recommended import RECOMMENDED_POLICY
@@ -44,6 +45,10 @@ class NextImage:
     """The number of nodes that are left out."""
     remedy: str = ""
     """The tested changes with which the slow NodePools need a week at most, or "" if there are none."""
+    strict_pdb: str = ""
+    """Sentences about a PodDisruptionBudget that delays a slow NodePool, or ""."""
+    awaits_jobs: bool = False
+    """Whether the times assume that running Jobs finish."""
 
     @property
     def slow(self) -> list[str]:
@@ -59,11 +64,15 @@ class NextImage:
         days = counted(max(-(-max(known, default=DAY) // DAY), 1), "day")
         if not self.slow:
             apart = f", apart from {counted(self.blocked, 'blocked node')}" if self.blocked else ""
-            return f"A new image reaches all nodes within {days}{apart}."
+            condition = ", if their Jobs finish" if self.awaits_jobs else ""
+            return f"An image released now reaches all nodes within {days}{condition}{apart}."
         if len(known) < len(self.times):
             days = f"more than {SHORTEST_SPAN.days} days"
         advice = f"To need a week at most, {self.remedy}" if self.remedy else _NO_REMEDY
-        return f"A new image takes {days} in {named('NodePool', self.slow)}. {advice}."
+        pools = named("NodePool", self.slow)
+        return (
+            f"An image released now takes {days} in {pools}. {advice}. {self.strict_pdb}".rstrip()
+        )
 
 
 def forecast_next_image(
@@ -93,6 +102,8 @@ def forecast_next_image(
         return result
     with suppress(ForecastTooLarge):
         result = test.run(SHORTEST_SPAN)
+    causes = (describe_strict_pdb(fleet, name, policies[name], known[name]) for name in result.slow)
+    result = replace(result, strict_pdb=next(filter(None, causes), ""))
     if len(claims) >= _MAX_NODES_FOR_TRIALS:
         return result
     return replace(result, remedy=test.remedy({policies[name] for name in result.slow}))
@@ -112,7 +123,11 @@ class _Test:
         existing = {p: [n for n in results.get(p, ()) if not n.generation] for p in self.pools}
         free = {pool: list(filter(_is_free, nodes)) for pool, nodes in existing.items()}
         times = {pool: self._time_for(nodes) for pool, nodes in free.items() if nodes}
-        return NextImage(times, sum(len(existing[pool]) - len(free[pool]) for pool in existing))
+        return NextImage(
+            times,
+            blocked=sum(len(existing[pool]) - len(free[pool]) for pool in existing),
+            awaits_jobs=any(node.waits_for_jobs for nodes in free.values() for node in nodes),
+        )
 
     def _time_for(self, nodes: Sequence[SimulatedNode]) -> timedelta | None:
         turns = [turn for node in nodes if (turn := node.turn) is not None]
@@ -127,7 +142,7 @@ class _Test:
         ]
         base = self
         # Only the first change can affect what a node reserves. The others are matters of timing.
-        if steps and any(map(_lacks_sharing, slow)):
+        if steps and any(map(lacks_sharing, slow)):
             states = initial_states_of(self.changed(steps[0]).fleet, self.now)
             base = replace(self, known={each.obs.pool.name: each.lives for each in states})
         # Each step includes those before it, so the search can skip some.
@@ -142,12 +157,6 @@ class _Test:
         return replace(self, fleet=replace(self.fleet, policies=tuple(policies)))
 
 
-def _lacks_sharing(policy: Policy) -> bool:
-    return (
-        not policy.recreate and policy.unavailable_percent < RECOMMENDED_POLICY.unavailable_percent
-    )
-
-
 def _is_free(node: SimulatedNode) -> bool:
     """Return whether only the queue delays the node. The summary lists the lasting blockers elsewhere."""
     is_forced = node.rotation is not None and node.rotation.last_chance
@@ -159,7 +168,7 @@ def _ever_faster(policy: Policy) -> Iterator[tuple[str, Policy]]:
     """Yield policies that each add a change to the one before, with all their changes as an instruction."""
     done: list[str] = []
     percent = RECOMMENDED_POLICY.parallelism_percent
-    if _lacks_sharing(policy):
+    if lacks_sharing(policy):
         lanes = policy.parallelism_percent or (percent if policy.parallelism == 1 else 0)
         fields = "surge.maxUnavailable"
         fields = (
@@ -178,7 +187,7 @@ def _ever_faster(policy: Policy) -> Iterator[tuple[str, Policy]]:
 
 def _instructions(by_policy: Mapping[str, str]) -> str:
     texts = sorted(set(by_policy.values()))
-    return "; ".join(
+    return ". Also ".join(
         f"{text} in {named('RotationPolicy', (n for n, own in by_policy.items() if own == text))}"
         for text in texts
     )

@@ -26,7 +26,7 @@ _MEANINGS: Final = {
     causes.NO_WINDOW: "no maintenance window opens in time",
     causes.UNFINISHED: "the replacement starts in time, but ends after the deadline",
     causes.KARPENTER_ALONE: "no RotationPolicy selects POOLS",
-    Reason.WORKLOAD_BUSY: "nodes that run the same workload are rotated one at a time",
+    Reason.WORKLOAD_BUSY: "nodes that run the same workload wait for each other",
     Reason.FROZEN: "rotations are paused in POOLS",
     Reason.NO_HEADROOM: "the limits of POOLS leave no room for a new node",
     Reason.STATIC_NODE_POOL: "noderotation cannot add a node to POOLS, because spec.replicas is set",

@@ -332,8 +332,9 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
         f" It also assumes that {assumed.failure_rate * 100:g} % of the rotation attempts fail"
         f" (seed {assumed.seed})."
     )
+    lanes = f"up to {policy.parallelism} nodes" if policy.parallelism > 1 else "1 node"
     return (
-        f"The NodePool rotates {counted(policy.parallelism, 'node')} at a time, and pauses for "
+        f"The NodePool rotates {lanes} at a time, and pauses for "
         f"{format_human_duration(policy.cooldown_after)} after each rotation. The plan assumes"
         f" {format_human_duration(assumed.surge_time(policy))} to provision a node and"
         f" {format_human_duration(drain)} to drain a node."

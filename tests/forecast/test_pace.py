@@ -54,7 +54,7 @@ def test_the_suggested_policy_rolls_an_image_out_within_a_week(size: int, days: 
     result = suggested(*world, flags=f"--days {days}")
     assert len(new_image(*world, *result["policies"])["rotations"]) == size
     assert 0 < result["nextImage"]["secondsByNodePool"]["api"] < 7 * DAY
-    assert "A new image reaches all nodes within" in result["nextImage"]["message"]
+    assert "reaches all nodes within" in result["nextImage"]["message"]
 
 
 def test_suggest_names_what_an_existing_policy_lacks_for_a_week() -> None:
@@ -71,6 +71,26 @@ def test_suggest_says_so_if_a_pdb_allows_only_one_lane() -> None:
     assert image["secondsByNodePool"]["api"] > 7 * DAY
     assert "To need a week at most" in image["message"]
     assert "surge.cooldownAfter" in image["message"]
+    assert "/web allows 1 disruption" in image["message"]
+
+
+@pytest.mark.parametrize(
+    ("share", "pdb", "is_named"), [("25%", 1, True), ("25%", 8, False), (1, 1, False)]
+)
+def test_plan_names_a_pdb_only_if_it_is_what_leaves_lanes_unused(
+    share: int | str, pdb: int, *, is_named: bool
+) -> None:
+    rules = policy(rotateDrifted=True, surge={"parallelism": 4, "maxUnavailable": share})
+    said = prose(run("plan --new-image", *wide_pool(16, pdb=pdb), rules).output)
+    assert ("cannot rotate 4 nodes at once" in said) is is_named
+
+
+def test_a_deadline_is_met_by_sharing_a_deployment_rather_than_by_drains_at_noon() -> None:
+    rules = policy("02:00-06:00", rotateDrifted=True)
+    said = prose(run("plan --new-image --by 2d", *wide_pool(50), rules).output)
+    assert 'surge.maxUnavailable to "10%"' in said
+    assert "surge.parallelism" in said
+    assert "maintenanceWindows" not in said
 
 
 @pytest.mark.parametrize(("share", "lanes"), [(1, 1), ("13%", 2), ("25%", 4), ("100%", 4)])
@@ -101,6 +121,7 @@ def test_plan_names_the_limit_that_keeps_ci_runners_coming(
         runner["status"]["startTime"] = at("-5h")
         world += [node(name, "300h"), runner]
     assert ("jobs.maxClosedNodes" in run("plan --new-image", *world).output) is is_named
+    assert "if their Jobs finish" in suggested(*world)["nextImage"]["message"]
 
 
 def test_each_policy_for_six_nodepools_is_needed_and_named_for_its_nodepools() -> None:
@@ -119,5 +140,5 @@ def test_each_policy_for_six_nodepools_is_needed_and_named_for_its_nodepools() -
 
 def test_one_max_age_gives_one_policy_for_nodepools_of_different_lifetimes() -> None:
     world = [pool("a", life="336h"), pool("b", life="504h"), pool("c", life="720h")]
-    assert "--max-age needs fewer policies" in run("suggest", *world).stdout
+    assert "--max-age would merge" in run("suggest", *world).stdout
     assert len(suggested(*world, flags="--max-age 240h")["policies"]) == 1

@@ -25,6 +25,11 @@ class Share(NamedTuple):
     limit: int
     """How many of its Pods may be on nodes in rotation at once."""
 
+    @property
+    def nodes_at_once(self) -> int:
+        """How many nodes with such a part may be in rotation together. One node is always allowed."""
+        return max(self.limit // self.pods, 1)
+
 
 def with_shares(hashes: Iterable[str], shares: Mapping[str, Share]) -> frozenset[str]:
     """Return the workloads to reserve. Those without a share that leaves room are reserved as a whole."""
@@ -103,7 +108,7 @@ def in_turns(nodes: Iterable[frozenset[str]]) -> Iterator[frozenset[str]]:
     for workloads in nodes:
         shares = shares_in(workloads)
         seen.update(shares.keys())
-        parts = (f"{key}#{seen[key] % max(e.limit // e.pods, 1)}" for key, e in shares.items())
+        parts = (f"{key}#{seen[key] % share.nodes_at_once}" for key, share in shares.items())
         yield reserved_whole(workloads).union(parts) if shares else workloads
 
 

@@ -104,9 +104,7 @@ def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[st
     workloads: set[str] = set()
     for pod in pods:
         if is_disrupted(pod):
-            workloads |= {
-                _budget(budget, pod) for budget in budgets if pdb_selects_pod(budget, pod)
-            }
+            workloads |= {_budget(budget) for budget in budgets if pdb_selects_pod(budget, pod)}
             workloads |= {_controller(pod)} if pod.controller_kind else set()
             workloads |= {_group(pod, labels) for labels in group_labels(pod)}
     return frozenset(map(_short_hash, workloads))
@@ -118,8 +116,13 @@ def workload_key(pod: Pod) -> str:
     return _short_hash(_controller(pod) if group is None else _group(pod, group))
 
 
-def _budget(budget: Budget, pod: Pod) -> str:
-    return f"{pod.namespace}/budget/{budget.name}"
+def budget_key(budget: Budget) -> str:
+    """Return the hash under which a rotation reserves the PodDisruptionBudget."""
+    return _short_hash(_budget(budget))
+
+
+def _budget(budget: Budget) -> str:
+    return f"{budget.namespace}/budget/{budget.name}"
 
 
 def _group(pod: Pod, labels: tuple[tuple[str, str], ...]) -> str:
@@ -178,7 +181,7 @@ def _shares(
             limits.setdefault(name, []).append(limit)
         for budget in (budget for budget in budgets if pdb_selects_pod(budget, pod)):
             is_usable = limit and not (budget.stale or budget.never_allows)
-            limits.setdefault(_budget(budget, pod), []).append(budget.spare if is_usable else 0)
+            limits.setdefault(_budget(budget), []).append(budget.spare if is_usable else 0)
     return {_short_hash(name): Share(len(each), min(each)) for name, each in limits.items()}
 
 

@@ -76,7 +76,7 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
     comments["metadata:"] = "unchanged" if draft.policy == draft.origin else ""
     if draft is suggestion.drafts[0] and _differ_in_lifetime(suggestion.drafts):
         comments["metadata:"] = (
-            "Each expireAfter gets its own maxAge. --max-age needs fewer policies."
+            "Each expireAfter gets its own maxAge. --max-age would merge policies."
         )
     if draft.policy.chances < (draft.origin or DEFAULT_POLICY).chances:
         comments["  minRotationChances:"] = "expireAfter is too short for a higher value."

@@ -45,8 +45,8 @@ BROKEN_PROMISES = (
         "never two nodes with Pods under one budget",
         "one_rotation_per_workload",
         "rotation/state/workloads",
-        "for budget in budgets if pdb_selects_pod(budget, pod)\n",
-        "for budget in ()\n",
+        "for budget in budgets if pdb_selects_pod(budget, pod)}",
+        "for budget in ()}",
     ),
     _without(
         "that holds across pools",
