@@ -68,11 +68,19 @@ def is_successor_in_doubt(move: MoveState, workloads: Sequence[Progress]) -> boo
     return any(each.is_failing or move.scouts for each in there)
 
 
+def _fails_in_any_move(workload: Progress) -> bool:
+    """Return whether a shared workload fails on a node that is probably just like this move's successor."""
+    if not workload.is_shared or not workload.outstanding:
+        return False
+    verdicts = (*workload.unhealthy, *workload.moved_by_others)
+    return any(each.is_failing and each.cause is not Cause.WORKLOAD for each in verdicts)
+
+
 def next_turns(
     move: MoveState, workloads: Sequence[Progress], patience: timedelta, now: datetime
 ) -> list[Turn]:
     """Return the workloads that may lose Pods now. ``patience`` is ``recoveryTimeout``."""
-    if is_successor_in_doubt(move, workloads):
+    if is_successor_in_doubt(move, workloads) or any(map(_fails_in_any_move, workloads)):
         return []
     workloads = _in_line(workloads)
     waiting = _earliest_stage(move, workloads, patience, now)

@@ -64,6 +64,8 @@ class Progress:
     """Whether the other workloads do not wait for this one, because it may only lack a lock."""
     is_shared: bool = False
     """Whether other moves may be replacing Pods of the workload too. No Pod shows whose it is."""
+    moved_by_others: Sequence[Verdict] = ()
+    """The verdicts on a shared workload's unready Pods that a slightly earlier move may have caused."""
     stuck: Sequence[Pod] = ()
     """The Pods that stay Terminating on the old node, if no replacement can start until they are gone."""
 
@@ -204,15 +206,16 @@ def _read_workload(
     ready = members.ready_elsewhere + sum(each.is_healthy for each in replacements)
     unready = [pod for pod in others if not is_counted(pod, old_node, timeout, now)]
     ready += len(others) - len(unready)
+    # Such a Pod may be the scout of another move, which has yet to go back.
+    since = min(move.started, add_clamped(now, -2 * timeout))
+    young = [pod for pod in unready if is_shared and pod.is_newer(since)]
     target = workload.ready
     if members.wanted is not None:
         # An autoscaler may have added Pods, which must not make up for the evicted ones, or removed some.
         target = min(max(target, ready), members.wanted)
         # Otherwise each lane in turn would wait for a Pod that has failed without being moved.
         if is_shared:
-            # A younger one may be the scout of another move, which has yet to go back.
-            since = min(move.started, add_clamped(now, -2 * timeout))
-            target = min(target, members.wanted - sum(not pod.is_newer(since) for pod in unready))
+            target = min(target, members.wanted - (len(unready) - len(young)))
     progress = Progress(
         record=replace(record, workload=workload._replace(ready=max(target, workload.ready))),
         target=target,
@@ -224,6 +227,7 @@ def _read_workload(
         replacements=replacements,
         is_given_up=record.is_given_up,
         is_shared=is_shared,
+        moved_by_others=[judge_replacement(pod, move, record, timeout, now) for pod in young],
         is_restarted=is_restarted(reader, workload, on_old_node),
     )
     progress = replace(progress, stuck=_stuck_pods(reader, progress, old_node, now))

@@ -48,17 +48,21 @@ def judge_replacement(
         was_unsteady=record.was_unsteady,
         is_slow_anywhere=record.is_slow_anywhere,
         is_new_version=is_new_version(pod, record),
-        flaps_since=_flaps_since(pod, record),
+        flaps_since=_flaps_since(pod, move, record),
         has_healthy_neighbour=has_healthy_neighbour,
         changes_revision=move.changes_revision,
     )
     return judge(pod, now, terms)
 
 
-def _flaps_since(pod: Pod, record: MovingWorkload) -> datetime:
+def _flaps_since(pod: Pod, move: MoveState, record: MovingWorkload) -> datetime:
     if record.sign is not Sign.RELAPSED or pod.is_newer(record.failed_at or ALWAYS):
         return NEVER
-    return record.relapsed_at or NEVER
+    relapsed_at = record.relapsed_at or NEVER
+    # Such a Pod has only started since then. Another move may have sent it back to that move's old node.
+    if pod.is_newer(relapsed_at) and pod.node_name != move.successor and not pod.restarts:
+        return NEVER
+    return relapsed_at
 
 
 def slow_anywhere(reader: Reader) -> dict[str, str]:

@@ -6,16 +6,19 @@ needs its own cleanup.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import chain
 
 from hooks.rotation.context import View
 from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.writes import CloseNode, EvictPods, ReopenNode, Write
 from hooks.rotation.reports.closing_events import closed_events, reopened_event
 from hooks.rotation.selection.closing_checks import cache_key
@@ -100,9 +103,27 @@ def _for_other_moves(view: View, decision: Decision) -> Iterator[tuple[str, Clos
     for node in _closed_nodes(view):
         if node.closed_for is None:
             continue
-        is_decided = decision.move is not None and node.closed_for == decision.claim
-        if node.name in suspects or (not is_decided and _is_listed(view, node.closed_for, node)):
+        if node.name in suspects or _is_listed_by_another_move(view, decision, node):
             yield node.name, Closing(Purpose.MOVE, node.closed_for)
+
+
+def _is_listed_by_another_move(view: View, decision: Decision, node: Node) -> bool:
+    # The decision's own list is newer than the stored one.
+    decided = None if decision.move is None else decision.claim
+    # A Node names only the first move that has closed it. A return may need it to stay closed for longer.
+    claims = chain((node.closed_for,), _claims_that_go_back(view))
+    return any(_is_listed(view, name, node) for name in claims if name and name != decided)
+
+
+def _claims_that_go_back(view: View) -> Iterator[str]:
+    """Yield the NodeClaims in rotation that have a return, also of NodePools that may share a workload."""
+    pools: Sequence[Pool] = (view.pool,)
+    if any(shares_in(lane.workloads) for lane in view.pool.active_lanes):
+        with suppress(ReadError):
+            pools = view.reader.pools()
+    for pool in pools:
+        anchors = filter(None, (lane.anchor for lane in pool.active_lanes))
+        yield from (name for name in anchors if pool.returns.of_claim(name))
 
 
 def _is_listed(view: View, name: str, node: Node) -> bool:

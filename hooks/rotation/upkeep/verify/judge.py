@@ -9,13 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from datetime import datetime
 
 from hooks.rotation.context import View
+from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.evidence import (
     got_no_node,
     recovered_only_elsewhere,
     witness_of,
 )
+from hooks.rotation.health.groups import group_labels
 from hooks.rotation.health.recovery import (
     has_scaled_down,
     is_progressing,
@@ -104,7 +107,30 @@ def _is_broken(view: View, safety: Safety, record: VerificationRecord, workload:
         return False
     # A rollout lacks a Ready Pod all the time, although each of its new Pods starts.
     recently = view.now - safety.recovery_timeout / 2
-    return not is_progressing(view.reader, record, workload, recently)
+    if is_progressing(view.reader, record, workload, recently):
+        return False
+    # Other lanes keep a shared workload short of Pods for so long that one may well fail by itself.
+    policy = view.governance.policy
+    if policy is not None and policy.unavailable_percent:
+        return not _lacks_only_unmoved_pods(view, safety, record, workload, recently)
+    return True
+
+
+def _lacks_only_unmoved_pods(
+    view: View, safety: Safety, record: VerificationRecord, workload: Workload, recently: datetime
+) -> bool:
+    """Return whether a stateless workload has all its Pods, and the new ones are healthy or just starting."""
+    pods = pods_after_drain(view.reader, record, workload)
+    if len(pods) < read_health(view.reader, workload).size:
+        return False
+    # The member of a quorum can fail because another one has moved.
+    if any(pod.controller_kind != "ReplicaSet" or any(group_labels(pod)) for pod in pods):
+        return False
+    moved = judge_moved_pods(view.reader, record, safety, workload, view.now)
+    unhealthy = [each for each in moved if not each.is_healthy]
+    if len(unhealthy) == len(moved):
+        return False
+    return all(each.state is State.STARTING and each.pod.is_newer(recently) for each in unhealthy)
 
 
 def stalls_on_canary(

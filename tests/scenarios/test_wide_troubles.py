@@ -1,0 +1,82 @@
+"""Lanes that share a Deployment must not make each other's troubles worse."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+import pytest
+
+from hooks import names
+from simulator.cluster.controller import Pace
+from simulator.cluster.controllers.kubelets import OOM_AFTER
+from simulator.cluster.objects import name_of
+from simulator.verdict.queries import STATE, annotation, is_leaving, label, node_of
+from tests.scenarios.apps import Apps
+from tests.scenarios.faults import fail_pod
+from tests.scenarios.stage import Object
+from tests.scenarios.test_wide import APP, POOL, SLOW, Night
+from tests.scenarios.wide import wide_deployment
+from tests.soak.lanes.direct import DirectStage
+
+HALF: Object = {"parallelism": "50%", "maxUnavailable": "50%"}
+
+
+@contextmanager
+def after_a_good_canary(pace: Pace = SLOW, seed: int = 0) -> Iterator[Night]:
+    with DirectStage(POOL, pace=pace, seed=seed) as stage:
+        stage.api.delete("CompositeController", names.COMPOSITE_CONTROLLER)
+        night = Night(stage, wide_deployment(POOL, 8), None)
+        stage.pause(3600)
+        night.pause_after_the_canary()
+        stage.pause(30)
+        yield night
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("aborted", "patience"), [("one lane", "3m"), ("all lanes", "15m")])
+def test_crashing_pods_all_get_back_and_stay_there_after_an_abort(
+    aborted: str, patience: str
+) -> None:
+    with after_a_good_canary() as night:
+        stage = night.stage
+        kept = night.old & night.claims
+        night.break_new_nodes(OOM_AFTER, "15s")
+        night.roll_out(HALF, patience=patience)
+        stage.wait_until("three Pods are missing", lambda: night.ready <= night.replicas - 3, 900)
+        stage.pause(3)
+        moving = [c for c in stage.api.find("NodeClaim") if annotation(c, STATE) == "moving"]
+        flags = ("--claim", name_of(moving[0])) if aborted == "one lane" else ()
+        assert stage.command_at_once("abort", POOL, *flags).status == 0
+        stage.pause(1500)
+        assert (kept - night.claims, night.ready) == (set(), night.replicas)
+
+
+def test_no_lane_evicts_a_pod_while_one_crashes_on_the_successor_of_another() -> None:
+    with after_a_good_canary(replace(SLOW, spread=0.4), seed=1) as night:
+        night.break_new_nodes(OOM_AFTER, "15s")
+        night.roll_out(HALF, patience="3m")
+        night.stage.pause(150)
+        pods = [e for e in night.stage.changes if e.kind == "Pod" and label(e.object, "app") == APP]
+    crash = next(each.revision for each in pods if "OOMKilled" in str(each.object.get("status")))
+    evicted = [each for each in pods if is_leaving(each.object)]
+    assert {e.name for e in evicted} == {e.name for e in evicted if e.revision < crash}
+
+
+@pytest.mark.slow_except("MoveFirst")
+@pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])
+def test_a_pod_that_breaks_by_itself_during_a_verification_stops_no_rollout(strategy: str) -> None:
+    with after_a_good_canary() as night:
+        stage = night.stage
+        kept = night.old & night.claims
+        (first,) = night.claims - kept
+        night.roll_out(HALF, strategy, patience="3m")
+        stage.wait_until("another node is gone", lambda: bool(kept - night.claims), 900)
+        stage.pause(5)
+        node = node_of(stage.api.get("NodeClaim", first))
+        pod = stage.api.find("Pod", fieldSelector=f"spec.nodeName={node}")[0]
+        fail_pod(Apps(stage, POOL), name_of(pod), since=stage.now())
+        stage.wait_until("all nodes are new", lambda: not kept & night.claims, 3600)
+        stage.pause(60)
+        assert night.ready == night.replicas - 1
