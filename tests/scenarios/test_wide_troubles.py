@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
 import pytest
 
 from hooks import names
+from hooks.cluster.reader import ApiReader
+from hooks.rotation.health import controllers
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import LIST_LIMIT
+from hooks.rotation.model.selectors import Selector
 from simulator.cluster.controller import Pace
 from simulator.cluster.controllers.kubelets import OOM_AFTER
 from simulator.cluster.objects import name_of
 from simulator.verdict.queries import STATE, annotation, is_leaving, label, node_of
+from tests.scenarios import test_wide
 from tests.scenarios.apps import Apps
 from tests.scenarios.faults import fail_pod
 from tests.scenarios.stage import Object
@@ -80,3 +86,30 @@ def test_a_pod_that_breaks_by_itself_during_a_verification_stops_no_rollout(stra
         stage.wait_until("all nodes are new", lambda: not kept & night.claims, 3600)
         stage.pause(60)
         assert night.ready == night.replicas - 1
+
+
+@pytest.mark.slow_except("crash")
+@pytest.mark.parametrize(
+    "night",
+    [
+        pytest.param(test_wide.test_a_bad_image_costs_one_node_and_one_pod, id="bad image"),
+        pytest.param(
+            test_wide.test_a_move_that_has_evicted_all_pods_keeps_its_node_when_another_goes_back,
+            id="crash",
+        ),
+    ],
+)
+def test_a_deployment_that_is_too_large_to_be_listed_is_as_safe(
+    night: Callable[[], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # With these limits, 18 Pods are read as 500 would be.
+    list_pods = ApiReader.active_pods
+
+    def list_few(
+        reader: ApiReader, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
+    ) -> tuple[Pod, ...]:
+        return list_pods(reader, namespace, selector, 12 if most == LIST_LIMIT else most)
+
+    monkeypatch.setattr(ApiReader, "active_pods", list_few)
+    monkeypatch.setattr(controllers, "MAX_COUNTED_PODS", 5)
+    night()

@@ -6,13 +6,14 @@ previous replacement is Ready.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from hooks.rotation.health.controllers import belongs_to, is_restarted, read_health, read_pods
 from hooks.rotation.health.verdict import Terms, judge
+from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Pod
@@ -27,6 +28,7 @@ from hooks.rotation.move.terms import (
     seconds,
     with_restarted_version,
 )
+from hooks.rotation.state.sharing import successors_in_use
 
 
 class Members(NamedTuple):
@@ -37,6 +39,16 @@ class Members(NamedTuple):
     """None for a custom controller, whose object is not read."""
     ready_elsewhere: int = 0
     """The number of Ready Pods that ``pods`` leaves out, because the workload is too large to be listed."""
+    leaving: Sequence[Pod] = ()
+    """The terminating Pods of such a workload, on the Nodes that have been read."""
+
+    def surely_ready_elsewhere(self, now: datetime) -> int:
+        """Return ``ready_elsewhere`` without the Pods whose eviction the controller may not have counted."""
+        ready = self.ready_elsewhere
+        for pod in self.leaving:
+            if isinstance(pod.ends_by, datetime) and now - (pod.ends_by - pod.grace) < POLL_DELAY:
+                ready -= 1
+        return max(ready, 0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,9 +141,22 @@ def read_members(reader: Reader, workload: Workload, nodes: Iterable[str]) -> Me
     try:
         return Members(read_pods(reader, workload), health.wanted)
     except ListTooLongError:
-        on_nodes = (pod for node in nodes for pod in reader.pods_on(node))
-        pods = [pod for pod in on_nodes if belongs_to(pod, workload) and not pod.deleting]
-        return Members(pods, health.wanted, max(health.ready - sum(p.ready for p in pods), 0))
+        on_nodes = (pod for node in dict.fromkeys(nodes) for pod in reader.pods_on(node))
+        own = [pod for pod in on_nodes if belongs_to(pod, workload)]
+        pods = [pod for pod in own if not pod.deleting]
+        elsewhere = max(health.ready - sum(pod.ready for pod in pods), 0)
+        return Members(pods, health.wanted, elsewhere, [pod for pod in own if pod.deleting])
+
+
+def _nodes_to_read(
+    reader: Reader, move: MoveState, old_node: str, *, is_shared: bool
+) -> Iterator[str]:
+    """Yield the Nodes whose Pods stand for a workload that is too large to be listed."""
+    yield old_node
+    yield move.successor
+    # The scheduler spreads the Pods of all moves over all their successors.
+    if is_shared:
+        yield from successors_in_use(reader)
 
 
 def is_counted(pod: Pod, old_node: str, timeout: timedelta, now: datetime) -> bool:
@@ -193,7 +218,8 @@ def _read_workload(
     is_shared: bool,
 ) -> Progress:
     workload = record.workload
-    members = read_members(reader, workload, (old_node, move.successor))
+    nodes = _nodes_to_read(reader, move, old_node, is_shared=is_shared)
+    members = read_members(reader, workload, nodes)
     pods = sorted(members.pods, key=lambda pod: pod.key)
     on_old_node = [pod for pod in pods if pod.node_name == old_node]
     # A Pod that was created in the second in which the move began may already have been on the old node.
@@ -203,7 +229,7 @@ def _read_workload(
     if seconds(record.grace) > timeout:
         record = _with_time_to_stop(reader, record, old_node, now)
     replacements = [judge_replacement(pod, move, record, timeout, now) for pod in new]
-    ready = members.ready_elsewhere + sum(each.is_healthy for each in replacements)
+    ready = members.surely_ready_elsewhere(now) + sum(each.is_healthy for each in replacements)
     unready = [pod for pod in others if not is_counted(pod, old_node, timeout, now)]
     ready += len(others) - len(unready)
     # Such a Pod may be the scout of another move, which has yet to go back.
