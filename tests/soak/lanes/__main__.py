@@ -14,9 +14,7 @@ from multiprocessing import get_context
 import click
 import structlog
 
-from tests.soak.lanes.known_breaches import KNOWN_BREACHES
 from tests.soak.lanes.storm import MOVED, WENT_BACK, LargeStorm, WideStorm, moves_first, weather
-from tests.support.known_failures import unexpected
 
 AHEAD = 1000
 WIDE = {"small": WideStorm, "large": LargeStorm}
@@ -59,7 +57,7 @@ def main(
     wide: str | None,
     log: bool,
 ) -> None:
-    """Exit with 1 if an invariant was broken, except by a known failure."""
+    """Exit with 1 if an invariant was broken."""
     if not log:
         structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
         logging.disable()
@@ -67,13 +65,10 @@ def main(
     total: Counter[str] = Counter({MOVED: 0, WENT_BACK: 0})
     goal = MOVED if move_first else "rotations"
     seeds = (seed for seed in count(first) if move_first in {None, moves_first(seed)})
-    for seed, (breaches, counted) in _storms(seeds, jobs, wide=wide):
-        known = () if wide else KNOWN_BREACHES.get(seed, ())
-        broken = unexpected(breaches, known)
-        causes = (f"known failure: {one.cause}" for one in known)
+    for seed, (broken, counted) in _storms(seeds, jobs, wide=wide):
         click.echo(f"seed {seed}: ", nl=False)
-        total.update(counted, broken=len(broken), known=len(known))
-        click.echo("\n  ".join((f"{total[goal]} {goal} so far", *causes, *broken)))
+        total.update(counted, broken=len(broken))
+        click.echo("\n  ".join((f"{total[goal]} {goal} so far", *broken)))
         found = until is not None and any(one.startswith(until) for one in broken)
         if found or total[goal] >= rotations or not counted["rotations"]:
             break
