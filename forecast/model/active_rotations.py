@@ -61,7 +61,7 @@ class ActiveRotation:
             return None
         if move.ended:
             return move.ended
-        if move.returned is not None:
+        if move.has_turned_back:
             return Reason.MOVE_RETURNED
         # An abort replaces the reason of an earlier stop.
         if self.is_aborted:

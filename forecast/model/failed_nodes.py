@@ -143,7 +143,7 @@ def _failure_in_progress(
     down = workloads_down(fleet, policy, claim, now)
     outage = f"No Pod of {format_name_list(down, 3)} is Ready now. " if down else ""
     if entry := expected_return(fleet, policy, claim, now):
-        kind = FailureKind.MOVE_FAILING if move.returned is None else FailureKind.RETURNING
+        kind = FailureKind.MOVE_FAILING if not move.has_turned_back else FailureKind.RETURNING
         cause = with_period(entry.cause) if entry.cause else ""
         cause = f"{outage}{cause}".rstrip()
         return Failure(kind, entry.at, cause, entry.workloads, has_outage=bool(down))

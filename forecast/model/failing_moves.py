@@ -36,7 +36,7 @@ def expected_return(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -
     if not isinstance(move, MoveState) or not claim.is_moving or claim.deleting:
         return None
     if move.returned is not None:
-        keys = tuple(each.key for each in move.workloads if each.failed_at is not None)
+        keys = tuple(each.key for each in move.workloads if each.has_failed)
         return Return(claim.name, claim.node_name, move.returned, keys, move.cause)
     if move.ended:
         return None
@@ -109,6 +109,6 @@ def awaited_pods(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> s
             continue
         keys.update(each.pod.key for each in progress.returnable if not each.pod.ready)
         # A Pod that was sent back starts on the old node.
-        if progress.record.failed_at is not None:
+        if progress.record.has_failed:
             keys.update(pod.key for pod in progress.on_old_node if not pod.ready)
     return keys

@@ -133,12 +133,12 @@ class MovingRotation(GovernedRotation):
     @property
     def has_failed(self) -> bool:
         """Whether a replacement Pod has been late, so that the move goes back."""
-        return any(each.record.failed_at is not None for each in self.workloads)
+        return any(each.record.has_failed for each in self.workloads)
 
     @lazy
     def has_no_way_back(self) -> bool:
         """Whether the old node has failed, so that only its deletion can free its Pods."""
-        return self.move.returned is None and is_dead(self.reader, self.claim)
+        return not self.move.has_turned_back and is_dead(self.reader, self.claim)
 
     @property
     def must_free_stuck_pod(self) -> bool:
@@ -220,7 +220,7 @@ class MovingRotation(GovernedRotation):
     @lazy
     def ending(self) -> Ending | None:
         """Why the move ends in this sync, or None if it continues."""
-        if self.move.returned is not None:
+        if self.move.has_turned_back:
             return self._end_of_return()
         if self.reason_to_stop is None or self._must_keep_way_back():
             return None
@@ -229,7 +229,7 @@ class MovingRotation(GovernedRotation):
     @property
     def is_winding_down(self) -> bool:
         """Whether the move only waits for the Pods that it has evicted."""
-        is_going_back = self.has_failed or self.move.returned is not None
+        is_going_back = self.has_failed or self.move.has_turned_back
         return not is_going_back and self.reason_to_stop is not None
 
     def _must_keep_way_back(self) -> bool:

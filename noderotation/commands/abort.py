@@ -60,7 +60,7 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
 
 
 def _is_going_back(claim: Claim) -> bool:
-    return isinstance(claim.move, MoveState) and claim.move.returned is not None
+    return isinstance(claim.move, MoveState) and claim.move.has_turned_back
 
 
 def _describe_abort(pool: str, claim: Claim) -> str:

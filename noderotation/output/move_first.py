@@ -32,7 +32,7 @@ def describe_move(progress: RotationProgress) -> str:
         return f"{subject} is being stopped. noderotation keeps Node {claim.node_name}."
     if move is None:
         return f"{subject} is about to begin."
-    if move.returned is not None:
+    if move.has_turned_back:
         sentences = (
             f"{subject} is going back: noderotation sends the failed Pods back to the old node.",
             move.cause,

@@ -32,7 +32,7 @@ def test_the_table_of_the_verification_matches_the_code() -> None:
     rows = [
         (
             row.name,
-            ", ".join(phase.__name__ for phase in row.phases),
+            ", ".join(phase.value for phase in row.phases),
             (row.action.__doc__ or "").splitlines()[0].replace("``", "`"),
         )
         for row in VERIFICATION

@@ -334,7 +334,7 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
     "L1: left at rest: Node node-new": (
         "a scout is starting",
         0,
-        ((closing, "_is_listed", _yes),),
+        ((closing, "_keeps_closed", _yes),),
     ),
 }
 """For each promise of a move, a beginning, the disturbances and the faults with which it must break."""

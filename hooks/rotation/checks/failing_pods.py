@@ -99,7 +99,7 @@ def blocker_while_there_is_time(
     if running:
         return _blocker(counted[0], again, consequence)
     longest = max(time_to_fail(each.pod) for each in counted)
-    ends = (each.completed or each.started for each in pool.watch.rotations)
+    ends = (each.finished for each in pool.watch.rotations)
     until = add_clamped(max(ends, default=now), min(2 * longest, RECENT))
     return _blocker(counted[0], until, consequence) if now < until else None
 

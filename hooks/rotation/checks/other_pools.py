@@ -47,5 +47,5 @@ def _needs_successors(obs: Observation, policy: Policy | None) -> bool:
     if policy.drift_soak is None:
         return False
     # The soak counts from the successor's creation, which is before the rotation's end.
-    ends = (each.completed or each.started for each in own.watch.rotations if each.pool)
+    ends = (each.finished for each in own.watch.rotations if each.pool)
     return any(obs.now - end <= policy.drift_soak for end in ends)

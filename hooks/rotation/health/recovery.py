@@ -189,7 +189,7 @@ def is_progressing(
         return False
     if workload.finite:
         return not has_only_failed(reader, record, workload)
-    drained = record.completed or record.started
+    drained = record.finished
     working = {version_of(pod) for pod in pods if pod.ready and pod.is_newer(drained)} - {None}
     return bool(unready) and all(version_of(pod) in working for pod in unready)
 

@@ -132,7 +132,7 @@ def is_return_over(
             return False
         # A slower workload may still be starting, and gets its whole time.
         is_starting = each.missing and not each.is_given_up and not each.stuck
-        if each.record.failed_at is None and is_starting:
+        if not each.record.has_failed and is_starting:
             return False
         if is_on_its_way_back(each, now) or _may_fail_on_old_node(each, safety, now):
             return False

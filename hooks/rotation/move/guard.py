@@ -73,7 +73,7 @@ def eviction_guard(write: EvictPods, pool: Pool | None, claim: Claim | None) -> 
 
 
 def _interruption(write: EvictPods, pool: Pool) -> Reason | None:
-    if write.move.returned is not None:
+    if write.move.has_turned_back:
         # A return repairs what the move has broken, so no freeze, hold or abort interrupts it.
         return (
             None if is_return_recorded(pool, write.claim, write.move) else Reason.DECISION_MISSING
@@ -92,15 +92,15 @@ def may_evict(write: EvictPods, old_node: str, uid: str, pod: Pod) -> bool:
     """Return whether ``pod``, as it is now, is still the Pod with this UID that the move may evict."""
     move = write.move
     # Every new Pod of such a workload is protected for that duration, so none could ever be sent back.
-    if move.returned is not None and not pod.ready and pod.do_not_disrupt != names.TRUE:
+    if move.has_turned_back and not pod.ready and pod.do_not_disrupt != names.TRUE:
         pod = replace(pod, do_not_disrupt=None)
     if pod.uid != uid or not may_be_evicted(pod, write.now):
         return False
-    if move.returned is None:
+    if not move.has_turned_back:
         return move.is_advancing and pod.node_name == old_node
     if not pod.is_newer(move.started):
         return False
-    failed = (each for each in move.workloads if each.failed_at is not None)
+    failed = (each for each in move.workloads if each.has_failed)
     for record in (each for each in failed if each.key == workload_key(pod)):
         verdict = judge_replacement(pod, move, record, write.timeout, write.now)
         if not verdict.is_healthy and can_going_back_help(verdict, record):

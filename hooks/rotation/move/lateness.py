@@ -33,11 +33,12 @@ def with_outcome(
 
     With ``may_force``, an only Pod that may keep its replacement from becoming Ready is stopped instead.
     """
-    if workload.record.failed_at is not None:
+    if workload.record.has_failed:
         return replace(workload, record=_with_result_of_return(workload, safety, now))
     if workload.is_given_up:
         return workload
-    workload = replace(workload, record=_with_relapse(workload, move, safety, now))
+    relapsed_at = _unsteady_since(workload, move, safety, now)
+    workload = replace(workload, record=replace(workload.record, relapsed_at=relapsed_at))
     if _cannot_soak(workload, move, safety):
         cause = Cause.REVISION if move.changes_revision else Cause.UNKNOWN
         return _failed(workload, Sign.RELAPSED, cause, now)
@@ -138,18 +139,19 @@ def _failed(workload: Progress, sign: Sign, cause: Cause, now: datetime) -> Prog
 # --- Pods that cannot complete a soak. ---
 
 
-def _with_relapse(
+def _unsteady_since(
     workload: Progress, move: MoveState, safety: Safety, now: datetime
-) -> MovingWorkload:
-    """Return the record with the time of the first relapse after which the Pods have not soaked."""
-    record = workload.record
-    if record.relapsed_at is not None and now < soak_end(
-        _since_relapse(workload), safety.canary_soak
-    ):
-        return record
+) -> datetime | None:
+    """Return the time of the first relapse after which the Pods have not soaked, or None if they have."""
+    earlier = workload.record.relapsed_at
+    # Further relapses keep the first time. Otherwise a Pod that flaps would never run out of time.
+    if earlier is not None and now < soak_end(_since_relapse(workload), safety.canary_soak):
+        return earlier
     relapsed = [each for each in workload.soaking if has_relapsed(each, move.recovered)]
-    has_soaked = now >= soak_end(relapsed, safety.canary_soak)
-    return replace(record, relapsed_at=None if has_soaked else now.replace(microsecond=0))
+    # No Pod has relapsed, or each one has been healthy for a whole soak since.
+    if now >= soak_end(relapsed, safety.canary_soak):
+        return None
+    return now.replace(microsecond=0)
 
 
 def _since_relapse(workload: Progress) -> list[Verdict]:

@@ -90,7 +90,7 @@ def with_second_scout(read: Sequence[Progress], outcomes: list[Progress]) -> lis
 
     That Pod is then set aside, and has not failed yet. ``read`` are the workloads without their outcomes.
     """
-    late = [index for index, each in enumerate(outcomes) if each.record.failed_at is not None]
+    late = [index for index, each in enumerate(outcomes) if each.record.has_failed]
     if len(late) != 1 or not may_lack_a_lock(read[late[0]]):
         return outcomes
     others = [*outcomes[: late[0]], *outcomes[late[0] + 1 :]]

@@ -232,16 +232,16 @@ def _read_workload(
     ready = members.surely_ready_elsewhere(now) + sum(each.is_healthy for each in replacements)
     unready = [pod for pod in others if not is_counted(pod, old_node, timeout, now)]
     ready += len(others) - len(unready)
-    # Such a Pod may be the scout of another move, which has yet to go back.
-    since = min(move.started, add_clamped(now, -2 * timeout))
-    young = [pod for pod in unready if is_shared and pod.is_newer(since)]
+    of_other_moves: list[Pod] = []
+    failed_unmoved = 0
+    if is_shared:
+        of_other_moves = _started_by_other_moves(unready, move, timeout, now)
+        failed_unmoved = len(unready) - len(of_other_moves)
     target = workload.ready
     if members.wanted is not None:
         # An autoscaler may have added Pods, which must not make up for the evicted ones, or removed some.
-        target = min(max(target, ready), members.wanted)
-        # Otherwise each lane in turn would wait for a Pod that has failed without being moved.
-        if is_shared:
-            target = min(target, members.wanted - (len(unready) - len(young)))
+        # If a shared workload's failed Pods were awaited, each lane in turn would wait for them.
+        target = min(max(target, ready), members.wanted - failed_unmoved)
     progress = Progress(
         record=replace(record, workload=workload._replace(ready=max(target, workload.ready))),
         target=target,
@@ -253,11 +253,19 @@ def _read_workload(
         replacements=replacements,
         is_given_up=record.is_given_up,
         is_shared=is_shared,
-        moved_by_others=[judge_replacement(pod, move, record, timeout, now) for pod in young],
+        moved_by_others=[judge_replacement(p, move, record, timeout, now) for p in of_other_moves],
         is_restarted=is_restarted(reader, workload, on_old_node),
     )
     progress = replace(progress, stuck=_stuck_pods(reader, progress, old_node, now))
     return replace(progress, record=_with_timer(progress, now))
+
+
+def _started_by_other_moves(
+    unready: Sequence[Pod], move: MoveState, timeout: timedelta, now: datetime
+) -> list[Pod]:
+    """Return the Pods of a shared workload that may be the scouts of earlier moves, and may still go back."""
+    since = min(move.started, add_clamped(now, -2 * timeout))
+    return [pod for pod in unready if pod.is_newer(since)]
 
 
 def _stuck_pods(reader: Reader, progress: Progress, old_node: str, now: datetime) -> list[Pod]:

@@ -160,11 +160,7 @@ def _is_long(hold: Hold, calendar: Calendar, now: datetime) -> bool:
 def _is_soaking(claim: Claim) -> bool:
     """Return whether all Pods have left the node and been replaced, so that it is only the way back."""
     move = claim.move
-    if claim.deleting or not isinstance(move, MoveState):
-        return False
-    if move.has_next_round:
-        return False
-    return move.recovered is not None and move.returned is None and not move.ended
+    return not claim.deleting and isinstance(move, MoveState) and move.is_soaking
 
 
 def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:

@@ -17,27 +17,14 @@ from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, Lane, Mode, lane_key
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.shares import merged
+from hooks.rotation.model.stored import keys_of_one_rotation
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import reserved_until
 
 Changes: TypeAlias = dict[str, str | None]
 
-ATTEMPT_KEYS: Final = (
-    names.STARTED_AT,
-    names.SURGE_CLAIM,
-    names.FROZEN_ATTEMPT,
-    names.WAITED_ATTEMPT,
-    names.FAILOVERS,
-    names.LONGEST_GRACE,
-    names.LARGER_NODE,
-    names.SPREAD_RELAXED,
-    names.PRE_PULL,
-    names.MOVE,
-    names.ROUND_DIVISOR,
-    names.FAILURE_CAUSE,
-    names.MOVED_IN_VAIN,
-)
+_ATTEMPT_KEYS: Final = keys_of_one_rotation(Claim)
 """The annotations of a NodeClaim that are removed when an attempt ends."""
 _DELETE_DECISION_KEYS: Final = (
     names.ACTIVE_ROTATION_STATE,
@@ -194,4 +181,4 @@ def record_attempt_end(state: ClaimState | None, now: datetime) -> Changes:
     changes: Changes = {names.STATE: state}
     if state is ClaimState.FAILED:
         changes[names.FAILED_AT] = format_timestamp(now)
-    return changes | dict.fromkeys(ATTEMPT_KEYS)
+    return changes | dict.fromkeys(_ATTEMPT_KEYS)

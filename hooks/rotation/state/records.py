@@ -75,7 +75,7 @@ def recovery_deadline(
     move: VerificationRecord, safety: Safety, awaited: Iterable[Workload]
 ) -> datetime:
     """Return by when the ``awaited`` workloads of a finished rotation must have recovered."""
-    return add_clamped(move.completed or move.started, time_to_recover(move, safety, *awaited))
+    return add_clamped(move.finished, time_to_recover(move, safety, *awaited))
 
 
 def protecting_claims(pool: Pool) -> Iterator[str]:

@@ -102,13 +102,13 @@ def end_move(rotation: GovernedRotation) -> Decision:
 
 
 def _leaves_pods_to_verify(move: MoveState | Malformed | None, reason: Reason) -> bool:
-    if not isinstance(move, MoveState) or move.returned is not None:
+    if not isinstance(move, MoveState) or move.has_turned_back:
         return False
     # The next attempt follows as soon as the hold ends, and knows nothing of the Pods that have moved.
     if reason is Reason.ON_HOLD and move.moved_pods:
         return True
     # The verification makes the other nodes of a slow workload wait for its Pod.
-    if any(each.is_given_up and each.is_slow_anywhere for each in move.workloads):
+    if any(each.is_left_to_start for each in move.workloads):
         return True
     return any(each.awaits_replacement for each in move.workloads)
 

@@ -70,8 +70,8 @@ def go_back(rotation: MovingRotation) -> Decision:
     now = rotation.now
     workloads = rotation.workloads
     move = rotation.move
-    if move.returned is None:
-        late = [each for each in workloads if each.record.failed_at is not None]
+    if not move.has_turned_back:
+        late = [each for each in workloads if each.record.has_failed]
         failure = describe_failure(rotation.reader, late, _new_image(rotation))
         # The successor then stays protected, or consolidation would put those Pods back on the broken node.
         is_refuge = _has_taken_dead_pods(rotation)
@@ -83,9 +83,8 @@ def go_back(rotation: MovingRotation) -> Decision:
             has_settled_pods=is_refuge or _has_settled_pods(rotation),
         )
     records = tuple(each.record for each in workloads)
-    if move.has_faulty_successor and not move.has_settled_pods:
-        # A release explains no failure on a node on which nothing works.
-        records = tuple(map(_with_every_version, workloads))
+    if move.nothing_works_on_successor:
+        records = tuple(map(_without_excuse_of_a_release, workloads))
     # Returns take turns, because each closes the old nodes of the others.
     must_wait = going_back.awaits_another_return(rotation.reader, claim)
     returning = () if must_wait else workloads
@@ -124,20 +123,23 @@ def _new_image(rotation: MovingRotation) -> str:
     return "" if record is None or record.new_image == record.old.image else record.new_image
 
 
-def _with_every_version(workload: Progress) -> MovingWorkload:
-    """Return the workload's record so that none of its Pods counts as a new version."""
+def _without_excuse_of_a_release(workload: Progress) -> MovingWorkload:
+    """Return the workload's record so that the Pods of a new release go back too.
+
+    Such a Pod usually stays, because it would fail on the old node as well. But a release explains no
+    failure on a node on which nothing works.
+    """
     record = workload.record
-    # An older release has recorded no versions, so all count as known.
-    seen = {version_hash(each.pod) for each in workload.replacements if record.versions}
-    return replace(
-        record,
-        versions=(*record.versions, *sorted(seen.difference(record.versions))),
-        is_given_up=record.is_given_up and record.is_slow_anywhere,
-    )
+    # A version counts as new only if the record lists others. Older releases of noderotation list none.
+    if record.versions:
+        seen = {version_hash(each.pod) for each in workload.replacements}
+        added = sorted(seen.difference(record.versions))
+        record = replace(record, versions=(*record.versions, *added))
+    return replace(record, is_given_up=record.is_left_to_start)
 
 
 def _has_settled_pods(rotation: MovingRotation) -> bool:
-    others = [each for each in rotation.workloads if each.record.failed_at is None]
+    others = [each for each in rotation.workloads if not each.record.has_failed]
     return has_scout_arrived(rotation.move, others)
 
 
@@ -168,7 +170,7 @@ def _is_successor_suspect(rotation: MovingRotation, late: Sequence[Progress]) ->
     for each in rotation.workloads:
         there = [v for v in each.replacements if v.pod.node_name == move.successor]
         causes = [verdict.cause for verdict in there if verdict.is_failing]
-        if there and each.record.failed_at is not None:
+        if there and each.record.has_failed:
             causes = [each.record.points_to]
         witnesses += (Witness(each.record.key, move.successor, cause) for cause in causes)
     found = {each.cause for each in witnesses} - {Cause.WORKLOAD}

@@ -51,7 +51,8 @@ def nodes_to_keep_closed(view: View, decision: Decision) -> tuple[dict[str, Clos
     if not view.obs.last_turn:
         return wanted, JobsPlan()
     if not view.pool.deleting:
-        wanted = {**dict(_for_other_moves(view, decision)), **dict(_for_halt(view)), **wanted}
+        # If a Node has several reasons to be closed, the later one in this list is recorded.
+        wanted = dict(_still_closed_for_moves(view, decision)) | dict(_for_halt(view)) | wanted
     others = [
         n for n in view.obs.nodes if n.closed and n.closed_for is None and n.name not in wanted
     ]
@@ -97,22 +98,27 @@ def _needs_closing(view: View, closed: Node | None, why: Closing) -> bool:
     return False
 
 
-def _for_other_moves(view: View, decision: Decision) -> Iterator[tuple[str, Closing]]:
-    """Yield the closed Nodes that a return suspects, or that a move in any lane or NodePool still lists."""
-    suspects = {each.faulty for each in view.pool.returns.moves}
+def _still_closed_for_moves(view: View, decision: Decision) -> Iterator[tuple[str, Closing]]:
+    """Yield the Nodes that a move has closed, and that must not be reopened yet.
+
+    The decision knows only the move of one lane. A Node can also be closed for a move in another lane or
+    NodePool, or because a move that has ended found it faulty.
+    """
     for node in _closed_nodes(view):
+        # The Node is closed for Jobs or for a halt.
         if node.closed_for is None:
             continue
-        if node.name in suspects or _is_listed_by_another_move(view, decision, node):
+        if view.pool.returns.suspects(node.name) or _has_other_move(view, decision, node):
             yield node.name, Closing(Purpose.MOVE, node.closed_for)
 
 
-def _is_listed_by_another_move(view: View, decision: Decision, node: Node) -> bool:
+def _has_other_move(view: View, decision: Decision, node: Node) -> bool:
+    """Return whether any move but the decision's own keeps the Node closed."""
     # The decision's own list is newer than the stored one.
     decided = None if decision.move is None else decision.claim
     # A Node names only the first move that has closed it. A return may need it to stay closed for longer.
     claims = chain((node.closed_for,), _claims_that_go_back(view))
-    return any(_is_listed(view, name, node) for name in claims if name and name != decided)
+    return any(_keeps_closed(view, name, node) for name in claims if name and name != decided)
 
 
 def _claims_that_go_back(view: View) -> Iterator[str]:
@@ -126,17 +132,20 @@ def _claims_that_go_back(view: View) -> Iterator[str]:
         yield from (name for name in anchors if pool.returns.of_claim(name))
 
 
-def _is_listed(view: View, name: str, node: Node) -> bool:
+def _keeps_closed(view: View, name: str, node: Node) -> bool:
+    """Return whether the move of the named NodeClaim, or its return, keeps the Node closed."""
     try:
         claim = view.reader.claim(name)
         if claim is None or claim.deleting:
             return False
         if claim.is_moving and isinstance(claim.move, MoveState) and node.name in claim.move.closed:
             return True
+        # A successor in this NodePool can belong to another NodePool's move, which stores the return there.
         other = None if claim.pool in {"", view.pool.name} else view.reader.pool(claim.pool)
     except ReadError:
+        # Pods could fail on a Node that is reopened too early, and the next sync can still reopen it.
         return True
-    return other is not None and any(each.faulty == node.name for each in other.returns.moves)
+    return other is not None and other.returns.suspects(node.name)
 
 
 def _for_halt(view: View) -> Iterator[tuple[str, Closing]]:

@@ -73,7 +73,7 @@ def _ways_back(view: View, down: Sequence[WorkloadState]) -> Iterator[NextStep]:
             command = f"kubectl delete pod -n {pod.namespace} {pod.name}"
             yield NextStep(Action.DELETE_POD, text, command)
     for claim, move in moves_in_progress(view):
-        if move.returned is not None or view.pool.lane_of(claim.name).abort == claim.name:
+        if move.has_turned_back or view.pool.lane_of(claim.name).abort == claim.name:
             continue
         for each in _among(down, (each.workload for each in move.workloads)):
             if any(pod.node_name != claim.node_name and not pod.ready for pod in each.failing):
@@ -197,7 +197,7 @@ def _end_of_halt(
 
 def _after_return(view: View, entry: Return, old: Claim) -> NextStep:
     for claim, move in moves_in_progress(view):
-        if claim is old and move.returned is None:
+        if claim is old and not move.has_turned_back:
             return _wait(view, "noderotation is trying the move again.")
     causes = {each.points_to for each in entry.failures}
     record = rotation_of(entry, old)

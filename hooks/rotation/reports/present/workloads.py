@@ -117,7 +117,7 @@ def _time_to_start(view: View, workload: Workload) -> timedelta:
     times = [startup_allowance(record, workload) for record in _drains(view)]
     for _, move in moves_in_progress(view):
         own = (each for each in move.workloads if each.workload.identity == workload.identity)
-        times += (seconds(each.limit) for each in own if each.failed_at is None)
+        times += (seconds(each.limit) for each in own if not each.has_failed)
     return max(times, default=timedelta(0))
 
 

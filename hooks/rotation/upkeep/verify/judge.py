@@ -110,6 +110,7 @@ def _is_broken(view: View, safety: Safety, record: VerificationRecord, workload:
     if is_progressing(view.reader, record, workload, recently):
         return False
     # Other lanes keep a shared workload short of Pods for so long that one may well fail by itself.
+    # A finished rotation no longer records which workloads it shared, so the policy decides.
     policy = view.governance.policy
     if policy is not None and policy.unavailable_percent:
         return not _lacks_only_unmoved_pods(view, safety, record, workload, recently)
@@ -144,7 +145,7 @@ def stalls_on_canary(
     if workload.finite:
         return False
     since = view.now - time_to_recover(record, safety, workload) / 2
-    if since < (record.completed or record.started):
+    if since < record.finished:
         return False
     if not is_stuck(view.reader, record, workload, since):
         return False

@@ -53,7 +53,7 @@ def with_watch(view: View, policy: Policy, decision: Decision, review: Review) -
 
 
 def _end_of_watch(record: VerificationRecord, policy: Policy) -> datetime:
-    return add_clamped(record.completed or record.started, policy.safety.recovery_timeout)
+    return add_clamped(record.finished, policy.safety.recovery_timeout)
 
 
 def _watch_is_over(view: View, policy: Policy, record: VerificationRecord) -> bool:
