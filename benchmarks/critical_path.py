@@ -15,8 +15,8 @@ from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.verdict.rotations import Interval, own_intervals
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.verdict.rotations import Interval, own_intervals
 from tests.scenarios.driver import begin
 from tests.scenarios.embedded_machines import PACE
 from tests.scenarios.manifests import Shape

@@ -14,7 +14,7 @@ import pytest
 from benchmarks.installed import installed_plane
 from benchmarks.plane import processor_seconds_of
 from benchmarks.runs import BUILDING, median_of_runs
-from simulator.verdict.rotations import most_at_once
+from noderotation.simulator.verdict.rotations import most_at_once
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation

@@ -33,7 +33,7 @@ print(used.ru_utime + used.ru_stime, used.ru_maxrss * unit / 1e6, file=sys.stder
 COMMAND = "from noderotation.commands.main import main; main()"
 COUNTING_COMMAND = f"""
 import atexit
-from forecast.model import simulation
+from noderotation.forecast.model.engine import simulation
 simulate = simulation.simulate
 count = 0
 def counted(*arguments, **options):

@@ -15,7 +15,7 @@ from benchmarks import whole_rotation
 from benchmarks.critical_path import Count, count_critical_path
 from benchmarks.installed import installed_plane
 from benchmarks.runs import BUILDING, median_of_runs
-from simulator.verdict.rotations import medians, rotations
+from noderotation.simulator.verdict.rotations import medians, rotations
 from tests.e2e import audit
 from tests.e2e.stages import READY_AFTER
 from tests.e2e.story import Story

@@ -18,7 +18,7 @@ import pytest
 import urllib3
 
 from noderotation.inputs.listing import KINDS
-from simulator.cluster.httpapi.server import ApiServer
+from noderotation.simulator.cluster.httpapi.server import ApiServer
 from tests.forecast.dumps import Object, at, budget, node, pod, policy, pool
 from tests.forecast.served import run_on, serving
 

@@ -12,8 +12,8 @@ from structlog.testing import capture_logs
 from typing_extensions import override
 
 from hooks.cluster import transport
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.verdict.queries import is_ready
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.verdict.queries import is_ready
 from tests.e2e.audit import WRITES
 from tests.scenarios.driver import begin
 from tests.scenarios.embedded_machines import PACE

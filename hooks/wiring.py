@@ -7,7 +7,7 @@ supply simulated time.
 Before the hook server starts, :func:`prepare_cluster` checks the cluster. It then removes stale Pods,
 annotations and labels that earlier rotations left behind.
 
-The HTTP servers that run the applications are in :mod:`hooks.server` and :mod:`simulator`.
+The HTTP servers that run the applications are in :mod:`hooks.server` and :mod:`noderotation.simulator`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""This package is the command line: it reads the input, calls ``hooks`` and ``forecast``, and prints results.
+"""This package has the command line, and the forecast and the simulator that its commands use.
 
-Its entry point makes sure that noderotation's own packages are imported, even if PYTHONPATH contains an
-unrelated package with the same name, such as ``hooks``. This module must therefore import none of them.
+Its entry point makes sure that noderotation's own ``hooks`` package is imported, even if PYTHONPATH contains
+an unrelated package with that name. This module must therefore not import ``hooks``.
 """
 
 import importlib
@@ -9,23 +9,19 @@ import importlib.util
 import sys
 from pathlib import Path
 
-LANDMARKS = (
-    ("hooks", "rotation/reconcile.py"),
-    ("forecast", "model/plan.py"),
-    ("simulator", "cluster/karpenter"),
-)
-"""Each of noderotation's packages, with a path inside it that an unrelated package would not have."""
+LANDMARK = "rotation/reconcile.py"
+"""A path inside ``hooks`` that an unrelated package would not have."""
 
 
 def main() -> None:
     """Run the command line, after moving noderotation to the front of ``sys.path`` if necessary."""
-    if any(_is_shadowed(*landmark) for landmark in LANDMARKS):
+    if _is_hooks_shadowed():
         sys.path.insert(0, str(Path(__file__).parents[1]))
     importlib.import_module("noderotation.commands.main").main()
 
 
-def _is_shadowed(package: str, landmark: str) -> bool:
-    found = importlib.util.find_spec(package)
+def _is_hooks_shadowed() -> bool:
+    found = importlib.util.find_spec("hooks")
     return found is not None and not any(
-        Path(folder, landmark).exists() for folder in found.submodule_search_locations or ()
+        Path(folder, LANDMARK).exists() for folder in found.submodule_search_locations or ()
     )

@@ -7,22 +7,23 @@ import os
 import subprocess
 import sys
 import sysconfig
+from importlib.metadata import files
 from pathlib import Path
 
 import pytest
 
 import hooks
-from noderotation import LANDMARKS
+from noderotation import LANDMARK
 
 CHECKOUT = Path(__file__).parents[1]
-PACKAGES = ("hooks", "forecast", "noderotation", "simulator")
+PACKAGES = ("hooks", "noderotation")
 LAYERS = "Each layer imports only those below it"
 PURE_FORECAST = "The forecast computes from values alone"
-PACKAGE_LAYERS = "Each package imports only those below it"
+PACKAGE_LAYERS = "The hooks know nothing of the command line"
 CORE_LAYERS = "Each part of the rotation core imports only the parts below it"
 PURE = sorted(
     path.relative_to(CHECKOUT)
-    for core in ("hooks/rotation", "hooks/drain", "forecast")
+    for core in ("hooks/rotation", "hooks/drain", "noderotation/forecast")
     for path in (CHECKOUT / core).rglob("*.py")
 )
 CLOCKS = {"now", "utcnow", "today"}
@@ -43,7 +44,7 @@ IMPURE_MODULES = {
     "urllib",
     "uuid",
 }
-SEEDED = {Path("forecast/model/attempts.py"): ["random"]}
+SEEDED = {Path("noderotation/forecast/model/engine/attempts.py"): ["random"]}
 """The forecast picks the attempts that fail with a generator of its own, from the user's seed."""
 
 
@@ -99,21 +100,63 @@ def copy_of_the_package(folder: Path) -> Path:
         ),
         ("hooks/drain/verdict.py", "import hooks.rotation.model.nodes", [LAYERS]),
         ("hooks/rotation/reconcile.py", "import hooks.drain.model", [LAYERS]),
-        ("hooks/rotation/checks/start.py", "import hooks.rotation.steps.surge", [CORE_LAYERS]),
+        (
+            "hooks/rotation/checks/may_start/start.py",
+            "import hooks.rotation.steps.surge",
+            [CORE_LAYERS],
+        ),
         ("hooks/sync/nodepool.py", "import flask", ["Only hooks.app uses Flask"]),
         ("hooks/app/routes.py", "import gunicorn", ["Only hooks.server knows"]),
         ("hooks/app/routes.py", "import prometheus_client", ["Only hooks.telemetry uses"]),
         ("hooks/customize/nodepool.py", "import hooks.sync.nodepool", [LAYERS]),
         (
-            "simulator/cluster/metacontroller/webhook.py",
+            "noderotation/simulator/cluster/metacontroller/webhook.py",
             "import hooks.rotation.model.nodes",
             ["The embedded cluster knows"],
         ),
-        ("simulator/verdict/checks.py", "import hooks.names", ["The verdict knows"]),
-        ("hooks/app/routes.py", "import simulator.cluster.clock", [PACKAGE_LAYERS]),
-        ("noderotation/commands/serve.py", "import forecast.wording", ["The servers load neither"]),
-        ("noderotation/output/text.py", "import noderotation.flags.shared", ["A command takes"]),
-        ("forecast/report.py", "import click", [PURE_FORECAST]),
+        ("noderotation/simulator/verdict/checks.py", "import hooks.names", ["The verdict knows"]),
+        ("hooks/app/routes.py", "import noderotation.simulator.cluster.clock", [PACKAGE_LAYERS]),
+        (
+            "noderotation/commands/serve.py",
+            "import noderotation.forecast.wording",
+            ["The servers load neither"],
+        ),
+        (
+            "noderotation/output/text.py",
+            "import noderotation.flags.shared",
+            ["No part of a command"],
+        ),
+        (
+            "noderotation/commands/plan.py",
+            "import noderotation.simulator.recording",
+            ["No part of a command"],
+        ),
+        (
+            "noderotation/simulator/verdict/times.py",
+            "import noderotation.wrapping",
+            ["The verdict knows"],
+        ),
+        (
+            "noderotation/simulator/cluster/clock.py",
+            "import noderotation.wrapping",
+            ["The embedded cluster knows"],
+        ),
+        (
+            "noderotation/simulator/verdict/times.py",
+            "import noderotation.simulator.cluster.clock",
+            ["The verdict knows"],
+        ),
+        (
+            "noderotation/forecast/model/engine/fleet.py",
+            "import noderotation.forecast.model.plan.demand",
+            ["Each layer of the forecast's model"],
+        ),
+        (
+            "hooks/rotation/checks/may_move/jobs.py",
+            "import hooks.rotation.checks.may_start.canary",
+            ["The checks of a write"],
+        ),
+        ("noderotation/forecast/report.py", "import click", [PURE_FORECAST]),
     ],
 )
 def test_an_import_against_the_layers_is_found(
@@ -151,6 +194,10 @@ def test_the_core_reads_no_clock_no_file_and_no_environment(path: Path) -> None:
     assert impure == SEEDED.get(path, [])
 
 
-@pytest.mark.parametrize(("package", "landmark"), LANDMARKS)
-def test_the_launcher_recognises_each_of_our_packages(package: str, landmark: str) -> None:
-    assert (CHECKOUT / package / landmark).exists()
+def test_the_launcher_recognises_the_hooks() -> None:
+    assert (CHECKOUT / "hooks" / LANDMARK).exists()
+
+
+def test_the_wheel_installs_two_packages() -> None:
+    folders = {file.parts[0] for file in files("noderotation") or ()}
+    assert {each for each in folders if each.isidentifier()} == set(PACKAGES)

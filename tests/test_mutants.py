@@ -6,7 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from simulator.verdict.checks import ALWAYS, AT_THE_END, IN_THEIR_TIME, ROOM, SINGLETONS
+from noderotation.simulator.verdict.checks import (
+    ALWAYS,
+    AT_THE_END,
+    IN_THEIR_TIME,
+    ROOM,
+    SINGLETONS,
+)
 from tests.soak.lanes.mutants import BROKEN_PROMISES
 from tests.support.mutants import (
     DRAIN_MUTANTS,

@@ -18,7 +18,7 @@ from typing import Final
 from benchmarks.fleet import pool
 from benchmarks.fleet.filling import fill, pods_are_ready
 from benchmarks.fleet.observer import Figures, observe
-from simulator.verdict.history import Object
+from noderotation.simulator.verdict.history import Object
 from tests.e2e.audit import calls
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.server import GracefulDrain

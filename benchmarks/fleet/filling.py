@@ -10,7 +10,7 @@ import json
 from typing import Final
 
 from benchmarks.fleet import pool
-from simulator.verdict.history import Object
+from noderotation.simulator.verdict.history import Object
 from tests.e2e.api import Api
 from tests.support.waiting import wait_until
 

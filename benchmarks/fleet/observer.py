@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import NamedTuple
 
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change
 
 
 @dataclass(frozen=True, slots=True)

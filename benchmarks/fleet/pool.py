@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final, NamedTuple
 
-from simulator.verdict.history import Object
+from noderotation.simulator.verdict.history import Object
 from tests.e2e.stages import DIES_AFTER, READY_AFTER
 
 NAME: Final = "fleet"

@@ -8,7 +8,7 @@ import pytest
 
 from benchmarks.fleet import pool
 from benchmarks.fleet.observer import Figures, observe
-from simulator.verdict.history import Change, Object
+from noderotation.simulator.verdict.history import Change, Object
 
 START = 10
 

@@ -13,12 +13,12 @@ from typing import Final
 
 from typing_extensions import override
 
-from simulator.cluster.httpapi.bodies import answer
-from simulator.cluster.httpapi.httpserver import Answer, Request
-from simulator.cluster.httpapi.reading import Reader, _Rest, matcher_of
-from simulator.cluster.httpapi.targets import Target
-from simulator.cluster.objects import Obj, name_of, namespace_of
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.httpapi.bodies import answer
+from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request
+from noderotation.simulator.cluster.httpapi.reading import Reader, _Rest, matcher_of
+from noderotation.simulator.cluster.httpapi.targets import Target
+from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.scenarios.manifests import NAMESPACE
 
 PODS_PER_NODE: Final = 20

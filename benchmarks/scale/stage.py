@@ -17,14 +17,14 @@ from typing_extensions import override
 from benchmarks.plane import PROC, TICKS
 from benchmarks.scale.crowd import Crowd, Size
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.eviction import evict
-from simulator.cluster.embedded import EmbeddedCluster
-from simulator.cluster.httpapi import ApiServer
-from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
-from simulator.cluster.httpapi.subresources import evictions
-from simulator.cluster.metacontroller.webhook import HttpTransport, Reply
-from simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.eviction import evict
+from noderotation.simulator.cluster.embedded import EmbeddedCluster
+from noderotation.simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request, Stream
+from noderotation.simulator.cluster.httpapi.subresources import evictions
+from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport, Reply
+from noderotation.simulator.cluster.objects import name_of
 from tests.e2e.installation import python_path
 from tests.e2e.processes import Child, answers, free_ports
 from tests.scenarios.embedded_hooks import TOKEN

@@ -15,9 +15,9 @@ import pytest
 from benchmarks.fleet.arms import TEMPLATE_CHANGE
 from benchmarks.scale.crowd import ENVIRONMENT
 from benchmarks.scale.stage import LargeStage
-from simulator.cluster.objects import name_of
-from simulator.verdict.history import Change
-from simulator.verdict.queries import is_ready, label
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import is_ready, label
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.programs import programs

@@ -13,8 +13,8 @@ import yaml
 from benchmarks.scale.crowd import ENVIRONMENT, Size
 from benchmarks.scale.stage import LargeStage
 from hooks.rotation.model.quantity import parse_quantity
-from simulator.cluster.objects import name_of
-from simulator.verdict.queries import anchors, is_ready
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.queries import anchors, is_ready
 from tests.scenarios.apps import budget_over
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import policy

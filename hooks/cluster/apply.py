@@ -35,7 +35,7 @@ from hooks.cluster.restarts import find_restarts
 from hooks.cluster.verbs import Api
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim
-from hooks.rotation.checks.guards import claim_guard, delete_guard
+from hooks.rotation.checks.may_write.guards import claim_guard, delete_guard
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason

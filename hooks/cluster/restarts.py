@@ -21,7 +21,7 @@ from hooks.cluster.verbs import Api
 from hooks.drain.undo import plan_undo
 from hooks.protocol.apps import parse_deployment, parse_replica_set
 from hooks.protocol.core import parse_pod_leniently
-from hooks.rotation.checks.budgets import deployment_name
+from hooks.rotation.checks.may_move.budgets import deployment_name
 from hooks.rotation.model.pods import Pod
 
 

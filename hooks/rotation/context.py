@@ -19,17 +19,22 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks.lazy import lazy
-from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.deregistration import attempt_time_limit
-from hooks.rotation.checks.failover import Primary, primaries_on
-from hooks.rotation.checks.guards import cancellation, delete_guard, move_guard, surge_ready
-from hooks.rotation.checks.pool_checks import still_draining
-from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
-from hooks.rotation.checks.pre_pull import fatal_pull
-from hooks.rotation.checks.released_pods import released_dead_pods
-from hooks.rotation.checks.rounds import pods_of_all_rounds, pods_of_later_rounds
-from hooks.rotation.checks.start import pool_blocker, start_blocker
-from hooks.rotation.checks.successor_pools import choose_pools, open_pools
+from hooks.rotation.checks.may_move.failover import Primary, primaries_on
+from hooks.rotation.checks.may_move.released_pods import released_dead_pods
+from hooks.rotation.checks.may_move.rounds import pods_of_all_rounds, pods_of_later_rounds
+from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.may_start.pool_checks import still_draining
+from hooks.rotation.checks.may_start.start import pool_blocker, start_blocker
+from hooks.rotation.checks.may_start.successor_pools import choose_pools, open_pools
+from hooks.rotation.checks.may_write.deregistration import attempt_time_limit
+from hooks.rotation.checks.may_write.guards import (
+    cancellation,
+    delete_guard,
+    move_guard,
+    surge_ready,
+)
+from hooks.rotation.checks.may_write.pre_delete import Objection, find_delete_objection
+from hooks.rotation.checks.may_write.pre_pull import fatal_pull
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
 from hooks.rotation.health.departures import Departure, find_departures
 from hooks.rotation.health.verdict import Terms

@@ -8,10 +8,10 @@ from datetime import datetime
 from typing import NamedTuple
 
 from hooks.lazy import lazy
-from hooks.rotation.checks.failover import pods_kept_for_failover
-from hooks.rotation.checks.guards import is_dead, objection_to_drain, successor_refusal
-from hooks.rotation.checks.pre_delete import Objection
-from hooks.rotation.checks.released_pods import released_dead_pods
+from hooks.rotation.checks.may_move.failover import pods_kept_for_failover
+from hooks.rotation.checks.may_move.released_pods import released_dead_pods
+from hooks.rotation.checks.may_write.guards import is_dead, objection_to_drain, successor_refusal
+from hooks.rotation.checks.may_write.pre_delete import Objection
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.health.soak import soak_end
 from hooks.rotation.model.durations import SECOND, add_clamped, format_go_duration

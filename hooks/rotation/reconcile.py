@@ -15,8 +15,8 @@ from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
 from hooks import names
-from hooks.rotation.checks.guards import may_delete_without_successor
-from hooks.rotation.checks.retries import node_may_be_tried_again
+from hooks.rotation.checks.may_start.retries import node_may_be_tried_again
+from hooks.rotation.checks.may_write.guards import may_delete_without_successor
 from hooks.rotation.context import Governed, GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
 from hooks.rotation.model.moves import MoveState

@@ -11,7 +11,7 @@ from typing import Final
 
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.reader import ApiReader
-from hooks.rotation.checks.other_pools import pools_to_read
+from hooks.rotation.checks.may_start.other_pools import pools_to_read
 from hooks.rotation.context import stop
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.holds import RunQueries

@@ -7,11 +7,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from forecast.ownership import manager_of, manager_of_fields
 from hooks import names
 from hooks.cluster.resources import NODEPOOLS, ROTATIONPOLICIES, Resource
 from hooks.cluster.responses import Json
 from hooks.protocol.disruption import parse_disruption
+from noderotation.forecast.ownership import manager_of, manager_of_fields
 from noderotation.inputs.merging import patched
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import partial
 
 from hooks import names, settings
-from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
+from hooks.rotation.checks.may_start.pool_checks import SUSPEND_SETTING
 from noderotation.apply.proposal import Proposal
 from noderotation.doctor import permissions, servers, versions
 from noderotation.doctor.hook_calls import check_controller_objects

@@ -10,9 +10,6 @@ from typing import Final
 
 import click
 
-from forecast.release import Release
-from forecast.suggest.suggestion import Suggestion
-from forecast.wording import counted, named_pools
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.dry_run import DryRunClient
@@ -38,6 +35,9 @@ from noderotation.doctor.installation import Installation
 from noderotation.doctor.permissions import lacks_budget_permission
 from noderotation.doctor.report import EXIT_FAILED, EXIT_INCOMPLETE, print_report, result_text
 from noderotation.doctor.results import Status
+from noderotation.forecast.release import Release
+from noderotation.forecast.suggest.suggestion import Suggestion
+from noderotation.forecast.wording import counted, named_pools
 from noderotation.inputs.access import Access, describe_target
 from noderotation.output.suggest.render import outlook_text
 

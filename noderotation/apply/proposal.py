@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from forecast.static_budgets import without
-from forecast.suggest.suggestion import Suggestion
 from hooks import names
 from hooks.cluster.responses import Json
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.governance import specificity
 from noderotation.apply.edits import Edit, as_written_by_user
+from noderotation.forecast.static_budgets import without
+from noderotation.forecast.suggest.suggestion import Suggestion
 from noderotation.inputs.merging import patched
 from noderotation.output.suggest.render import policy_manifest
 

@@ -7,9 +7,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from forecast.suggest.needs import Needs, longer_expire_after
-from forecast.suggest.suggestion import Suggestion
-from forecast.wording import named_pools
 from hooks import names
 from hooks.cluster.connection import Connection
 from hooks.cluster.resources import ROTATIONPOLICIES
@@ -29,6 +26,9 @@ from noderotation.apply.edits import Edit, as_written_by_user
 from noderotation.apply.proposal import Proposal
 from noderotation.apply.readiness import NotReady, why_not_ready
 from noderotation.apply.writer import ChangedMeanwhile
+from noderotation.forecast.suggest.needs import Needs, longer_expire_after
+from noderotation.forecast.suggest.suggestion import Suggestion
+from noderotation.forecast.wording import named_pools
 from noderotation.inputs.merging import patched
 from noderotation.output.suggest.manifest import manifest_of
 

@@ -8,16 +8,16 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from forecast.ownership import manager_of
-from forecast.suggest.steps import steps_of
-from forecast.suggest.suggestion import Suggestion
-from forecast.wording import local, named_pools
 from hooks.rotation.disruption.budgets import blocks_drift
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from noderotation.apply.edits import Edit
 from noderotation.apply.proposal import Proposal
 from noderotation.apply.readiness import why_not_ready
 from noderotation.apply.writer import Writer
+from noderotation.forecast.ownership import manager_of
+from noderotation.forecast.suggest.steps import steps_of
+from noderotation.forecast.suggest.suggestion import Suggestion
+from noderotation.forecast.wording import local, named_pools
 from noderotation.output.words import zone_of
 
 _CONTINUE: Final = (

@@ -6,9 +6,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from forecast.faulty_drains import faulty_drain_warning
-from forecast.static_budgets import unblocking_of
-from forecast.wording import named_pools
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.bulk import Failure
@@ -24,6 +21,9 @@ from hooks.rotation.model.disruption import BudgetPurpose
 from hooks.rotation.model.policy import Policy
 from noderotation.apply.edits import Edit
 from noderotation.apply.writer import Writer
+from noderotation.forecast.faulty_drains import faulty_drain_warning
+from noderotation.forecast.static_budgets import unblocking_of
+from noderotation.forecast.wording import named_pools
 from noderotation.output.compact_yaml import yaml_line
 
 

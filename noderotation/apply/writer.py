@@ -6,8 +6,6 @@ import time
 from collections.abc import Mapping
 from typing import Any, Final
 
-from forecast.inputs import Inputs
-from forecast.ownership import manager_of, metadata_map
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.connection import NO_QUERY, Connection
@@ -17,6 +15,8 @@ from hooks.cluster.responses import Json
 from hooks.protocol.disruption import parse_disruption
 from hooks.rotation.model.disruption import DEFAULT_BUDGETS
 from noderotation.apply.edits import Edit, as_written_by_user
+from noderotation.forecast.inputs import Inputs
+from noderotation.forecast.ownership import manager_of, metadata_map
 from noderotation.inputs.merging import patched
 
 RETRY_SECONDS: Final = 0.5

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import click
 
-from forecast.check_report import build_check_report
-from forecast.inputs import pools_lacking_claims
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.console import print_caveat, print_result
 from noderotation.flags.shared import input_flags
+from noderotation.forecast.check_report import build_check_report
+from noderotation.forecast.inputs import pools_lacking_claims
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag

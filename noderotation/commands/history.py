@@ -7,13 +7,18 @@ from typing import Final
 
 import click
 
-from forecast.history.node_ages import known_nodes
-from forecast.history.selection import Filters, node_names, select_history, similar_workloads
-from forecast.history.unknowns import distinct
 from hooks.history.model import Outcome
 from noderotation.console import print_note, print_text, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags, require_name
 from noderotation.flags.shared import output_flag
+from noderotation.forecast.history.node_ages import known_nodes
+from noderotation.forecast.history.selection import (
+    Filters,
+    node_names,
+    select_history,
+    similar_workloads,
+)
+from noderotation.forecast.history.unknowns import distinct
 from noderotation.inputs.history_source import read_archive
 from noderotation.inputs.source import Source
 from noderotation.output.history.history_data import history_csv, history_json

@@ -1,8 +1,8 @@
 """This module defines the ``noderotation`` command (also ``kubectl noderotation``) and lists its subcommands.
 
 Each subcommand has its own module, which defines a click command named ``command``. That module is imported
-only when the subcommand runs, so that the servers never load the forecast. The ``demo`` subcommand needs the
-``simulator`` package, which is not included in the server's container image.
+only when the subcommand runs, so that the servers never load the forecast. The ``demo`` subcommand needs
+:mod:`noderotation.simulator`, which is not included in the server's container image.
 """
 
 from __future__ import annotations
@@ -67,12 +67,14 @@ class Commands(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in COMMANDS:
             return None
-        module = "simulator.demo.command" if cmd_name == "demo" else f"{__package__}.{cmd_name}"
-        if importlib.util.find_spec(module.partition(".")[0]) is None:
-            ctx.fail(
-                f"The {cmd_name} command is not included in the server's image. Install the full "
-                "noderotation package to use it."
-            )
+        module = f"{__package__}.{cmd_name}"
+        if cmd_name == "demo":
+            if importlib.util.find_spec("noderotation.simulator") is None:
+                ctx.fail(
+                    "The demo command is not included in the server's image. Install the full "
+                    "noderotation package to use it."
+                )
+            module = "noderotation.simulator.demo.command"
         command: click.Command = importlib.import_module(module).command
         return command
 

@@ -7,11 +7,11 @@ from contextlib import ExitStack, suppress
 
 import click
 
-from forecast.model.event_queue import ForecastTooLarge
-from forecast.model.simulated_node import Assumptions
-from forecast.what_if import build_reports
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
+from noderotation.forecast.model.engine.event_queue import ForecastTooLarge
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.what_if import build_reports
 from noderotation.inputs.forecast_source import read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output.what_if import summarize

@@ -9,8 +9,6 @@ from datetime import datetime, timedelta
 
 import click
 
-from forecast.liveness import standstill_of
-from forecast.pause import PauseEffects, expiring_later, open_disruptions, pause_effects
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import ClusterError
@@ -25,6 +23,13 @@ from noderotation.console import to_json
 from noderotation.flags.pool_choice import change_pools, pool_choice_flags, require_pool_choice
 from noderotation.flags.shared import cluster_flags, grouped
 from noderotation.flags.values import SECOND, duration_flag
+from noderotation.forecast.liveness import standstill_of
+from noderotation.forecast.pause import (
+    PauseEffects,
+    expiring_later,
+    open_disruptions,
+    pause_effects,
+)
 from noderotation.inputs.access import Access
 from noderotation.inputs.cluster_reading import read_all_pools
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing

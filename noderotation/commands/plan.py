@@ -9,12 +9,6 @@ from functools import partial
 
 import click
 
-from forecast.inputs import Note
-from forecast.model.simulated_node import Assumptions
-from forecast.report import Report
-from forecast.selection import Question, Selection, SelectionError, is_bad_for, narrow, select
-from forecast.snapshot import Snapshot
-from forecast.what_if import WhatIf, build_reports
 from noderotation.console import print_note, print_result, print_text, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
@@ -22,6 +16,19 @@ from noderotation.flags.question import question_flags
 from noderotation.flags.request import PreviewFlags, preview_flags
 from noderotation.flags.request_preview import preview
 from noderotation.flags.shared import output_flag
+from noderotation.forecast.inputs import Note
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.report import Report
+from noderotation.forecast.selection import (
+    Question,
+    Selection,
+    SelectionError,
+    is_bad_for,
+    narrow,
+    select,
+)
+from noderotation.forecast.snapshot import Snapshot
+from noderotation.forecast.what_if import WhatIf, build_reports
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output import rollout, rollout_json

@@ -10,19 +10,19 @@ from typing import Final
 
 import click
 
-from forecast.history.age_causes import current_blockers
-from forecast.history.age_report import AgeReport, build_age_report
-from forecast.history.archive import Archive
-from forecast.history.images import ImageQuestion
-from forecast.history.node_ages import Verdict
-from forecast.history.period import Period
-from forecast.history.unknowns import distinct
-from forecast.wording import counted
 from hooks.history.model import BlockedBy
 from noderotation.console import print_note, print_text, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags
 from noderotation.flags.shared import output_flag
 from noderotation.flags.values import SECOND, duration_flag
+from noderotation.forecast.history.age_causes import current_blockers
+from noderotation.forecast.history.age_report import AgeReport, build_age_report
+from noderotation.forecast.history.archive import Archive
+from noderotation.forecast.history.images import ImageQuestion
+from noderotation.forecast.history.node_ages import Verdict
+from noderotation.forecast.history.period import Period
+from noderotation.forecast.history.unknowns import distinct
+from noderotation.forecast.wording import counted
 from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
 from noderotation.inputs.history_source import read_archive, saved_by
 from noderotation.inputs.source import Source

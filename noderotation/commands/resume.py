@@ -13,7 +13,6 @@ from typing import Final
 
 import click
 
-from forecast.wording import local
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import ClusterError
@@ -33,6 +32,7 @@ from hooks.rotation.state.halt import describe_failure, halt_of
 from noderotation.console import print_note, print_result
 from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
+from noderotation.forecast.wording import local
 from noderotation.inputs.access import Access
 from noderotation.output.pause import describe_end
 

@@ -17,17 +17,6 @@ from typing import Final, NamedTuple
 
 import click
 
-from forecast.model.fleet import Fleet
-from forecast.model.request import (
-    Request,
-    Selectors,
-    UnknownImageError,
-    build_request,
-    requested_claims,
-)
-from forecast.model.request_estimate import RequestEstimate, affected_states, estimate_request
-from forecast.model.simulated_node import Assumptions
-from forecast.model.urgent_request import UrgentAdvice, advice_on
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import ClusterError, NotFound, Refused
@@ -45,6 +34,21 @@ from noderotation.flags.pool_choice import change_pools, pool_choice_flags, requ
 from noderotation.flags.request import deadline_flag, parse_created_before, parse_deadline
 from noderotation.flags.shared import cluster_flags, grouped
 from noderotation.flags.values import duration_flag, zone_flag
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.requests.estimate import (
+    RequestEstimate,
+    affected_states,
+    estimate_request,
+)
+from noderotation.forecast.model.requests.request import (
+    Request,
+    Selectors,
+    UnknownImageError,
+    build_request,
+    requested_claims,
+)
+from noderotation.forecast.model.requests.urgent import UrgentAdvice, advice_on
 from noderotation.inputs.access import Access
 from noderotation.inputs.claim_names import claim_name_of
 from noderotation.inputs.cluster_reading import OnDemandReader, read_all_pools

@@ -14,20 +14,7 @@ from datetime import datetime
 
 import click
 
-from forecast.drift_outlook import DriftOutlook, drift_outlook_of
-from forecast.inputs import Note
-from forecast.liveness import standstill_of
-from forecast.model.alone import build_alone
-from forecast.model.failed_nodes import find_failed_nodes
-from forecast.model.fleet import Fleet
-from forecast.model.linked_pools import linked_pools
-from forecast.model.plan import initial_states_of
-from forecast.model.pool_status import PoolStatusReport, pool_status_of
-from forecast.model.present_status import expires_soon, present_status_of
-from forecast.model.simulated_node import Assumptions, SimulatedNode
-from forecast.model.simulation import simulate_until
-from forecast.status_report import StatusReport
-from hooks.rotation.checks.drain_blockers import join_first
+from hooks.rotation.checks.may_move.drain_blockers import join_first
 from hooks.rotation.disruption.protection import protection_gaps
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
@@ -35,6 +22,19 @@ from noderotation.console import to_json
 from noderotation.flags.forecast import forecast_flags
 from noderotation.flags.pool_argument import file_hint, split_arguments
 from noderotation.flags.shared import output_flag
+from noderotation.forecast.drift_outlook import DriftOutlook, drift_outlook_of
+from noderotation.forecast.inputs import Note
+from noderotation.forecast.liveness import standstill_of
+from noderotation.forecast.model.comparison.alone import build_alone
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.simulated_node import Assumptions, SimulatedNode
+from noderotation.forecast.model.engine.simulation import simulate_until
+from noderotation.forecast.model.plan.failed_nodes import find_failed_nodes
+from noderotation.forecast.model.plan.linked_pools import linked_pools
+from noderotation.forecast.model.plan.plan import initial_states_of
+from noderotation.forecast.model.status.pool_status import PoolStatusReport, pool_status_of
+from noderotation.forecast.model.status.present_status import expires_soon, present_status_of
+from noderotation.forecast.status_report import StatusReport
 from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
 from noderotation.inputs.forecast_source import read_snapshot
 from noderotation.inputs.source import Source

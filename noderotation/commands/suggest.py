@@ -9,8 +9,6 @@ from dataclasses import replace
 import click
 from click.core import ParameterSource
 
-from forecast.suggest.needs import Request
-from forecast.suggest.suggestion import Suggestion, suggest
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.apply.procedure import apply_suggestion, may_manage_budgets
@@ -19,6 +17,8 @@ from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
 from noderotation.flags.shared import grouped, output_flag, source_flags
 from noderotation.flags.values import SECOND, duration_flag
+from noderotation.forecast.suggest.needs import Request
+from noderotation.forecast.suggest.suggestion import Suggestion, suggest
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output.layout import SCREEN_HEIGHT

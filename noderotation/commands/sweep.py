@@ -12,7 +12,6 @@ from dataclasses import dataclass
 
 import click
 
-from forecast.wording import counted, named_pools
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.bulk import Change, Failure
@@ -22,6 +21,7 @@ from noderotation.apply.unblock import Unblocked, faulty_drain_warnings, find_bl
 from noderotation.console import print_note, print_text, print_verbatim, to_json
 from noderotation.doctor.report import EXIT_INCOMPLETE
 from noderotation.flags.shared import cluster_flags, grouped
+from noderotation.forecast.wording import counted, named_pools
 from noderotation.inputs.access import Access
 from noderotation.output.layout import SCREEN_HEIGHT
 from noderotation.wrapping import fit_lines, terminal_width

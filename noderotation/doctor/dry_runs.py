@@ -24,7 +24,7 @@ from hooks.lazy import lazy
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.checks.successor_pools import choose_pools
+from hooks.rotation.checks.may_start.successor_pools import choose_pools
 from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.lane import Mode

@@ -16,8 +16,6 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final, TypeAlias
 
-from forecast.ownership import FLUX
-from forecast.release import release_of
 from hooks import names
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.resources import PODS
@@ -36,6 +34,8 @@ from noderotation.doctor.results import (
 )
 from noderotation.doctor.traces import judge_traces
 from noderotation.doctor.workloads import Workload
+from noderotation.forecast.ownership import FLUX
+from noderotation.forecast.release import release_of
 
 POLL_SECONDS: Final = 2.0
 RESYNC_MARGIN: Final = 10

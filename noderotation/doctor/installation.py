@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from forecast.release import HOOK_SERVER, INSTALL_COMMAND, release_of
 from hooks import names, settings
 from hooks.cluster import resources
 from hooks.cluster.dry_run import DryRunClient
@@ -15,6 +14,7 @@ from hooks.cluster.responses import Json
 from hooks.lazy import lazy
 from noderotation.doctor.results import CannotCheck
 from noderotation.doctor.workloads import Workload, find
+from noderotation.forecast.release import HOOK_SERVER, INSTALL_COMMAND, release_of
 
 MAX_OBJECTS: Final = 500
 """The largest number of NodePools, RotationPolicies or Events to read."""

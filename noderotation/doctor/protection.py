@@ -7,7 +7,6 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final
 
-from forecast.wording import named_pools
 from hooks.cluster.parsing import parse_named
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
@@ -16,6 +15,7 @@ from hooks.rotation.disruption.protection import Gap, protection_gaps
 from hooks.rotation.policy.governance import resolve_governance
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import Outcome, Result, failed, passed, run, warning
+from noderotation.forecast.wording import named_pools
 
 _CHECK: Final = "protection"
 _FAILURES: Final = frozenset(

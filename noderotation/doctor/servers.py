@@ -9,7 +9,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from forecast.release import HOOK_SERVER, INSTALL_COMMAND
 from hooks import names, settings
 from hooks.cluster.errors import Refused
 from hooks.cluster.resources import Resource
@@ -18,6 +17,7 @@ from hooks.cluster.tls import ca_lacks_key_identifier
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 from noderotation.doctor.workloads import CONFIGMAPS, Workload, find
+from noderotation.forecast.release import HOOK_SERVER, INSTALL_COMMAND
 
 _SERVICES: Final = Resource("/api/v1", "services")
 _BIND: Final = next(option for option in settings.OPTIONS if option.field == "bind")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from forecast.release import INSTALL_COMMAND
 from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.resources import Resource
@@ -15,6 +14,7 @@ from hooks.protocol.unknown_fields import fields_of
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 from noderotation.doctor.workloads import find
+from noderotation.forecast.release import INSTALL_COMMAND
 
 MIN_KUBERNETES: Final = (1, 30)
 MIN_METACONTROLLER: Final = (4, 17)

@@ -7,12 +7,12 @@ from typing import Final
 
 import click
 
-from forecast.suggest.needs import Hours
 from hooks.protocol.suggestions import as_sentence, time_of_day_hint
 from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.policy.windows import format_clock
 from noderotation.flags.shared import combined, grouped
 from noderotation.flags.values import parsed_flag, zone_flag
+from noderotation.forecast.suggest.needs import Hours
 
 _CLOCK: Final = re.compile("([01]?[0-9]|2[0-3]):([0-5][0-9])")
 _MIDNIGHT: Final = 24 * 60

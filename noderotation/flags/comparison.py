@@ -7,11 +7,11 @@ from typing import Final
 
 import click
 
-from forecast.model.working_hours import WorkingHours
 from hooks.protocol.suggestions import format_value
 from hooks.protocol.weekdays import parse_weekdays
 from noderotation.flags.shared import combined
 from noderotation.flags.values import duration_flag, zone_flag
+from noderotation.forecast.model.engine.working_hours import WorkingHours
 
 _TIME: Final = r"(\d\d?)(?::([0-5]\d))?"
 _HOURS: Final = rf"(?ai)(?:([a-z][-a-z, ]*) )?{_TIME}-{_TIME}"

@@ -12,8 +12,6 @@ from typing import Final
 
 import click
 
-from forecast.model.event_queue import ForecastTooLarge
-from forecast.model.simulated_node import Assumptions
 from hooks.rotation.model.durations import format_human_duration
 from noderotation.flags.connection import connection_flags
 from noderotation.flags.shared import (
@@ -24,6 +22,8 @@ from noderotation.flags.shared import (
     grouped,
 )
 from noderotation.flags.values import MAX_DURATION, SECOND, duration_flag
+from noderotation.forecast.model.engine.event_queue import ForecastTooLarge
+from noderotation.forecast.model.engine.simulated_node import Assumptions
 
 _OBJECTS_BETWEEN_COLLECTIONS: Final = 100_000
 

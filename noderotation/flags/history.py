@@ -10,13 +10,13 @@ from typing import Final
 
 import click
 
-from forecast.history.archive import Archive
-from forecast.history.period import EPOCH, Period
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.durations import ZERO, parse_flag_duration
 from hooks.rotation.policy.zones import load_zone
 from noderotation.flags.shared import Flags, combined, grouped, source_flags
 from noderotation.flags.values import zone_flag
+from noderotation.forecast.history.archive import Archive
+from noderotation.forecast.history.period import EPOCH, Period
 from noderotation.inputs.history_source import DUMP_COMMAND
 from noderotation.inputs.times import parse_time_flag
 from noderotation.output.layout import SCREEN, Screen

@@ -7,8 +7,8 @@ from typing import Final
 
 import click
 
-from forecast.selection import Question
 from noderotation.flags.shared import combined, grouped
+from noderotation.forecast.selection import Question
 
 
 def _only_once(_: click.Context, _flag: click.Parameter, values: Sequence[str]) -> str | None:

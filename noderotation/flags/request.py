@@ -9,10 +9,10 @@ from typing import Final, NamedTuple
 
 import click
 
-from forecast.wording import local
 from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.model.durations import NEVER, add_clamped, parse_flag_duration, parse_timestamp
 from noderotation.flags.shared import combined, grouped
+from noderotation.forecast.wording import local
 from noderotation.inputs.times import parse_time_flag
 
 _DEADLINE_FORMS: Final = (

@@ -6,7 +6,13 @@ from datetime import datetime
 
 import click
 
-from forecast.model.request import (
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.policy.zones import load_zone
+from noderotation.console import has_caveat
+from noderotation.flags.request import PreviewFlags, parse_deadline
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.requests.estimate import estimate_request
+from noderotation.forecast.model.requests.request import (
     Request,
     Selectors,
     UnknownImageError,
@@ -14,13 +20,7 @@ from forecast.model.request import (
     describe_images,
     requested_claims,
 )
-from forecast.model.request_estimate import estimate_request
-from forecast.model.simulated_node import Assumptions
-from forecast.snapshot import Snapshot
-from hooks.rotation.model.name_lists import format_name_list
-from hooks.rotation.policy.zones import load_zone
-from noderotation.console import has_caveat
-from noderotation.flags.request import PreviewFlags, parse_deadline
+from noderotation.forecast.snapshot import Snapshot
 from noderotation.output.rollout import Answer
 
 

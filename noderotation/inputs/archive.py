@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from datetime import datetime
 from typing import TypeVar
 
-from forecast.history.archive import Archive, InvalidObject
 from hooks import names
 from hooks.history.coverage import last_written
 from hooks.history.manifests import record_name
@@ -14,6 +13,7 @@ from hooks.history.model import Interval, NodeInventory, RotationRecord
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.history import parse_node_inventory, parse_rotation_record
 from hooks.rotation.model.durations import parse_timestamp
+from noderotation.forecast.history.archive import Archive, InvalidObject
 from noderotation.inputs.documents import Document, Json, text_at
 from noderotation.inputs.snapshot import SnapshotBuilder
 

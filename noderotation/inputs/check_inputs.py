@@ -14,18 +14,18 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from forecast.inputs import Inputs, Note
-from forecast.ownership import manager_of
 from hooks import names
 from hooks.cluster.errors import NotServed
 from hooks.cluster.parsing import parse_named
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
+from hooks.rotation.checks.may_start.pool_checks import SUSPEND_SETTING
 from hooks.rotation.model.disruption import DEFAULT_BUDGETS
 from hooks.rotation.model.nodepool import Pool
 from noderotation.console import InputError
+from noderotation.forecast.inputs import Inputs, Note
+from noderotation.forecast.ownership import manager_of
 from noderotation.inputs.documents import (
     CLUSTER,
     Document,

@@ -6,9 +6,9 @@ from contextlib import suppress
 
 import click
 
-from forecast.wording import short_node_name
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import Refused
+from noderotation.forecast.wording import short_node_name
 
 
 def claim_name_of(cluster: AdminClient, name: str) -> str:

@@ -14,15 +14,15 @@ from typing import Final, TypeVar
 
 from typing_extensions import override
 
-from forecast.model.fleet import Fleet
-from forecast.model.graceful_drain import DrainRules, Protection
-from forecast.snapshot import Snapshot
 from hooks import names
 from hooks.cluster.resources import UNFINISHED
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.graceful_drain import DrainRules, Protection
+from noderotation.forecast.snapshot import Snapshot
 from noderotation.inputs.drain_objects import WEBHOOKS
 from noderotation.inputs.listing import KINDS, REQUIRED_KINDS, Listing, Query, pods_on_query
 from noderotation.inputs.overlays import Overlays

@@ -6,7 +6,6 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
 
-from forecast.model.graceful_drain import DrainRules
 from hooks import names
 from hooks.drain.model import Deployment
 from hooks.protocol.apps import parse_deployment
@@ -15,6 +14,7 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.storage import is_single_node_claim
 from hooks.settings import OPTIONS
 from noderotation.console import InputError
+from noderotation.forecast.model.engine.graceful_drain import DrainRules
 from noderotation.inputs.documents import Document, mapping_at, parse_document
 
 WEBHOOKS: Final = "ValidatingWebhookConfiguration"

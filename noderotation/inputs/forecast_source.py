@@ -7,12 +7,12 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from forecast.inputs import Note
-from forecast.liveness import standstill_of
-from forecast.snapshot import Proposal, Snapshot
-from forecast.wording import roughly
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import InputError
+from noderotation.forecast.inputs import Note
+from noderotation.forecast.liveness import standstill_of
+from noderotation.forecast.snapshot import Proposal, Snapshot
+from noderotation.forecast.wording import roughly
 from noderotation.inputs.cluster_reading import open_listing, read_all_pools
 from noderotation.inputs.documents import Document
 from noderotation.inputs.helm_values import unmodelled_values

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from forecast.liveness import Heartbeat
-from forecast.ownership import metadata_map
 from hooks import names
 from hooks.protocol.heartbeat import latest_heartbeat
 from hooks.rotation.model.durations import parse_timestamp
+from noderotation.forecast.liveness import Heartbeat
+from noderotation.forecast.ownership import metadata_map
 from noderotation.inputs.documents import CLUSTER, Document, text_at
 
 

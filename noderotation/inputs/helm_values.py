@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import Final
 
-from forecast.model.fleet import Fleet
 from hooks import names
-from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
+from hooks.rotation.checks.may_start.pool_checks import SUSPEND_SETTING
 from hooks.rotation.model.policy import Policy
 from noderotation.console import InputError
+from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.inputs.documents import Document, Json, mapping_at
 from noderotation.inputs.file_text import UnusableText
 from noderotation.inputs.text_values import parse_values

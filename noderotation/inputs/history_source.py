@@ -10,13 +10,13 @@ from typing import Final
 
 import click
 
-from forecast.history.archive import Archive
 from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import NotServed, Refused
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import CannotTell
+from noderotation.forecast.history.archive import Archive
 from noderotation.inputs.archive import parse_archive
 from noderotation.inputs.documents import STDIN, Document, files_of, source_of
 from noderotation.inputs.source import Source

@@ -11,12 +11,12 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple, TypeAlias
 
-from forecast.ownership import manager_of
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import defaults_of
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.disruption import DEFAULT_BUDGETS
+from noderotation.forecast.ownership import manager_of
 from noderotation.inputs.documents import Document, Json, mapping_at, text_at
 
 Path: TypeAlias = tuple[str, ...]

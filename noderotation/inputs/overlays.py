@@ -10,10 +10,10 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
-from forecast.wording import counted
 from hooks import names
 from hooks.protocol.suggestions import format_value
 from hooks.rotation.model.name_lists import format_name_list
+from noderotation.forecast.wording import counted
 from noderotation.inputs import reactions
 from noderotation.inputs.documents import Document, Json, mapping_at, text_at
 from noderotation.inputs.helm_values import sets_up_features

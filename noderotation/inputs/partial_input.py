@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from forecast.inputs import pools_lacking_claims
-from forecast.model.fleet import Fleet
-from forecast.wording import counted
 from hooks import names
-from hooks.rotation.checks.drain_blockers import join_first
+from hooks.rotation.checks.may_move.drain_blockers import join_first
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Node
 from noderotation.console import CannotTell, print_caveat
+from noderotation.forecast.inputs import pools_lacking_claims
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.wording import counted
 
 
 def check_completeness(fleet: Fleet) -> list[str]:

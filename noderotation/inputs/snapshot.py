@@ -13,11 +13,6 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, Final
 
-from forecast.inputs import Inputs, Note
-from forecast.model.fleet import Fleet
-from forecast.model.fleet_index import PodIndex
-from forecast.release import HOOK_SERVER, Release, release_of
-from forecast.snapshot import Snapshot
 from hooks import names
 from hooks.protocol import heartbeat
 from hooks.protocol.controllers import parse_autoscaler, parse_controller
@@ -29,6 +24,11 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.upkeep.registration import registers_again_since
 from noderotation.console import InputError
+from noderotation.forecast.inputs import Inputs, Note
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.fleet_index import PodIndex
+from noderotation.forecast.release import HOOK_SERVER, Release, release_of
+from noderotation.forecast.snapshot import Snapshot
 from noderotation.inputs.check_inputs import inputs_of
 from noderotation.inputs.documents import Document, Json, mapping_at, parse_document
 from noderotation.inputs.drain_objects import DrainObjects

@@ -8,13 +8,13 @@ from datetime import timedelta
 from itertools import groupby
 from typing import Final
 
-from forecast.check_report import PoolSchedule, Report, Row
-from forecast.node_life import Change, format_life
-from forecast.wording import counted
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.windows import HORIZON, occurrences
+from noderotation.forecast.check_report import PoolSchedule, Report, Row
+from noderotation.forecast.node_life import Change, format_life
+from noderotation.forecast.wording import counted
 from noderotation.output.consolidation_advice import Advice, advice_lines
 from noderotation.output.layout import SCREEN_HEIGHT
 from noderotation.output.members import finding_fields

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 
-from forecast.model.plan import Plan, PoolPlan
-from forecast.model.pool_status import PoolStatusReport
-from forecast.model.simulated_node import Attempt, SimulatedNode
-from forecast.wording import counted, roughly
-from hooks.rotation.checks.drain_blockers import join_first
+from hooks.rotation.checks.may_move.drain_blockers import join_first
 from hooks.rotation.model.durations import format_human_duration
+from noderotation.forecast.model.engine.simulated_node import Attempt, SimulatedNode
+from noderotation.forecast.model.plan.plan import Plan, PoolPlan
+from noderotation.forecast.model.status.pool_status import PoolStatusReport
+from noderotation.forecast.wording import counted, roughly
 
 
 def closed_hours(lives: Iterable[SimulatedNode], plan: Plan) -> float:

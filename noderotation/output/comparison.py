@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
-from forecast.drift_outlook import baseline_caveat
-from forecast.model.comparison import Comparison, Measures, Side
-from forecast.model.moves import Outage
-from forecast.report import Report
-from forecast.wording import counted, roughly
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.policy.windows import day_names, format_clock
+from noderotation.forecast.drift_outlook import baseline_caveat
+from noderotation.forecast.model.comparison.comparison import Comparison, Measures, Side
+from noderotation.forecast.model.comparison.moves import Outage
+from noderotation.forecast.report import Report
+from noderotation.forecast.wording import counted, roughly
 from noderotation.output.layout import Table, table_lines
 from noderotation.output.members import drift_fields, node_fields
 

@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from forecast.inputs import Inputs
 from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
 from hooks.rotation.disruption.protection import protection_gap
 from hooks.rotation.model.disruption import MAX_BUDGETS, Disruption
@@ -22,6 +21,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.consolidation import ALWAYS
 from hooks.rotation.policy.governance import resolve_governance
+from noderotation.forecast.inputs import Inputs
 from noderotation.output.compact_yaml import yaml_line
 
 _KNOWN_WORD: Final = re.compile(

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from datetime import tzinfo
 from typing import Final
 
-from forecast.model.failed_nodes import FailedNode, FailureKind
-from forecast.wording import local, named
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.policy.schedule import deadline
+from noderotation.forecast.model.plan.failed_nodes import FailedNode, FailureKind
+from noderotation.forecast.wording import local, named
 from noderotation.output.layout import Block, Items, Table
 
 _MAX_REQUIRED_ROWS: Final = 8

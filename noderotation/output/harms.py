@@ -6,20 +6,21 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from forecast.check_report import Row
-from forecast.model import causes, pod_risks
-from forecast.model.drain_effects import kills_job
-from forecast.model.draining import UNBLOCK_ADVICE
-from forecast.model.move_in_window import with_advice_on_annotation
-from forecast.model.moves import Outage, PodMove
-from forecast.model.obstacles import DRAIN_FORCED, SINGLE_REPLICA, drain_hint
-from forecast.report import Report
-from forecast.wording import counted, roughly
 from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.template_advice import with_template_warning
+from noderotation.forecast.check_report import Row
+from noderotation.forecast.model.comparison import pod_risks
+from noderotation.forecast.model.comparison.drain_effects import kills_job
+from noderotation.forecast.model.comparison.moves import Outage, PodMove
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.move_in_window import with_advice_on_annotation
+from noderotation.forecast.model.plan.draining import UNBLOCK_ADVICE
+from noderotation.forecast.model.plan.obstacles import DRAIN_FORCED, SINGLE_REPLICA, drain_hint
+from noderotation.forecast.report import Report
+from noderotation.forecast.wording import counted, roughly
 from noderotation.output.answers.parts import late_troubles, when, with_names
 from noderotation.output.pod_risks import describe_risk
 

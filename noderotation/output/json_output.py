@@ -9,15 +9,15 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from typing import Final, TypeAlias
 
-from forecast.check_report import Row
-from forecast.model import causes
-from forecast.model.pool_status import PoolStatusReport, RotationProgress
-from forecast.model.pre_pull_status import PrePullStatus
-from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
-from forecast.report import Report
-from forecast.status_report import StatusReport
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
+from noderotation.forecast.check_report import Row
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.simulated_node import Attempt, Cause, SimulatedNode
+from noderotation.forecast.model.status.pool_status import PoolStatusReport, RotationProgress
+from noderotation.forecast.model.status.pre_pull_status import PrePullStatus
+from noderotation.forecast.report import Report
+from noderotation.forecast.status_report import StatusReport
 from noderotation.output import closing, failed_nodes, move_first, words
 from noderotation.output.answers.parts import next_image_hint
 from noderotation.output.comparison import comparison_fields

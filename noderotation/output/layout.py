@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple, TypeAlias
 
-from forecast.wording import counted, short_node_name
 from noderotation.console import printable as printable  # noqa: PLC0414 - part of this module's interface
+from noderotation.forecast.wording import counted, short_node_name
 from noderotation.wrapping import STANDARD_WIDTH, terminal_width, width_of, wrap
 
 SCREEN_HEIGHT: Final = 23

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from forecast.check_report import Row
-from forecast.model.simulated_node import SimulatedNode
+from noderotation.forecast.check_report import Row
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 
 
 def finding_fields(row: Row, **place: object) -> dict[str, object]:

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from forecast.model.active_rotations import ActiveRotation
-from forecast.model.causes import with_period
-from forecast.model.move_status import PoolWait, describe_expiry, describe_problem
-from forecast.model.plan import PoolPlan
-from forecast.model.pool_status import PoolStatusReport, RotationProgress
-from forecast.model.simulated_node import Attempt
-from forecast.wording import counted, roughly
 from hooks.rotation.model.reasons import Reason
+from noderotation.forecast.model.engine.active_rotations import ActiveRotation
+from noderotation.forecast.model.engine.causes import with_period
+from noderotation.forecast.model.engine.simulated_node import Attempt
+from noderotation.forecast.model.plan.move_status import PoolWait, describe_expiry, describe_problem
+from noderotation.forecast.model.plan.plan import PoolPlan
+from noderotation.forecast.model.status.pool_status import PoolStatusReport, RotationProgress
+from noderotation.forecast.wording import counted, roughly
 
 _DESCRIBED_REASONS: Final = frozenset(
     {Reason.MOVING_PODS, Reason.RETURNING, Reason.REPEATED_RETURNS, Reason.MOVE_NOT_PERMITTED}

@@ -7,13 +7,13 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from forecast.pause import PauseEffects
-from forecast.wording import counted, local
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.policy.schedule import deadline
+from noderotation.forecast.pause import PauseEffects
+from noderotation.forecast.wording import counted, local
 from noderotation.output.layout import Block, Table
 
 

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from datetime import UTC, tzinfo
 from itertools import groupby
 
-from forecast.check_report import Row
-from forecast.model.pod_risks import EXPLANATIONS, PodRisk, advice_for_all
-from forecast.report import Report
-from forecast.wording import counted, local
 from hooks.rotation.model.codes import Finding
+from noderotation.forecast.check_report import Row
+from noderotation.forecast.model.comparison.pod_risks import EXPLANATIONS, PodRisk, advice_for_all
+from noderotation.forecast.report import Report
+from noderotation.forecast.wording import counted, local
 from noderotation.output import words
 from noderotation.output.members import finding_fields
 

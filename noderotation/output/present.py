@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Final
 
-from forecast.wording import named
 from hooks.rotation.model.present import Present, combine
+from noderotation.forecast.wording import named
 from noderotation.output.layout import Screen, printable
 
 _MAX_WORKLOADS: Final = 10

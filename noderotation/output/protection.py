@@ -6,8 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from forecast.wording import named_pools
 from hooks.rotation.disruption.protection import Gap
+from noderotation.forecast.wording import named_pools
 from noderotation.output.layout import Screen, printable
 
 _MAX_GROUPS: Final = 3

@@ -8,19 +8,19 @@ from collections.abc import Iterator, Sequence
 from datetime import tzinfo
 from typing import Final, NamedTuple
 
-from forecast.model import causes
-from forecast.model.request import Request, Selectors
-from forecast.model.request_estimate import NO_POLICY, RequestEstimate
-from forecast.model.request_outcomes import (
-    Outcome,
-    last_end,
-    unblocked,
-)
-from forecast.wording import all_named, counted, local
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.reasons import Reason
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.requests.estimate import NO_POLICY, RequestEstimate
+from noderotation.forecast.model.requests.outcomes import (
+    Outcome,
+    last_end,
+    unblocked,
+)
+from noderotation.forecast.model.requests.request import Request, Selectors
+from noderotation.forecast.wording import all_named, counted, local
 from noderotation.output import failed_nodes
 from noderotation.output.layout import SCREEN_HEIGHT, Screen
 from noderotation.output.rollout_problems import (

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 
-from forecast.model.request import Selectors
-from forecast.model.request_outcomes import (
+from noderotation.forecast.model.requests.outcomes import (
     Outcome,
     RequestProgress,
     last_end,
     unblocked,
 )
+from noderotation.forecast.model.requests.request import Selectors
 from noderotation.output import failed_nodes
 from noderotation.output.rollout import Answer
 from noderotation.output.rollout_problems import (

@@ -8,18 +8,18 @@ from datetime import tzinfo
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from forecast.model import causes
-from forecast.model.request_estimate import RequestEstimate
-from forecast.model.request_outcomes import (
+from hooks.rotation.checks.may_move.hazards import HAZARD_REASONS
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.reasons import Reason
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.simulated_node import Cause
+from noderotation.forecast.model.requests.estimate import RequestEstimate
+from noderotation.forecast.model.requests.outcomes import (
     QUEUE_CAUSES,
     Outcome,
     last_end,
 )
-from forecast.model.simulated_node import Cause
-from forecast.wording import all_named, local
-from hooks.rotation.checks.hazards import HAZARD_REASONS
-from hooks.rotation.model.name_lists import format_name_list
-from hooks.rotation.model.reasons import Reason
+from noderotation.forecast.wording import all_named, local
 
 _MEANINGS: Final = {
     causes.WINDOWS_FULL: "too few rotations fit into the time that is left",

@@ -7,19 +7,19 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from forecast import drift_outlook
-from forecast.drift_outlook import DriftOutlook
-from forecast.model import causes
-from forecast.model.causes import with_period
-from forecast.model.failed_nodes import affecting
-from forecast.model.pool_status import PoolStatusReport
-from forecast.model.request_outcomes import last_end, unblocked
-from forecast.model.simulated_node import Cause
-from forecast.status_report import StatusReport
-from forecast.wording import all_named, counted, local, roughly
 from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
+from noderotation.forecast import drift_outlook
+from noderotation.forecast.drift_outlook import DriftOutlook
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.causes import with_period
+from noderotation.forecast.model.engine.simulated_node import Cause
+from noderotation.forecast.model.plan.failed_nodes import affecting
+from noderotation.forecast.model.requests.outcomes import last_end, unblocked
+from noderotation.forecast.model.status.pool_status import PoolStatusReport
+from noderotation.forecast.status_report import StatusReport
+from noderotation.forecast.wording import all_named, counted, local, roughly
 from noderotation.output import closing, failed_nodes, move_first, words
 from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
 from noderotation.output.present import present_lines

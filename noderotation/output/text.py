@@ -9,11 +9,11 @@ from collections.abc import Iterator
 from itertools import groupby, islice
 from typing import Final
 
-from forecast.model.causes import with_period
-from forecast.model.demand import WindowDemand
-from forecast.model.plan import Plan, PoolPlan
-from forecast.report import Report
-from forecast.wording import counted, local, roughly
+from noderotation.forecast.model.engine.causes import with_period
+from noderotation.forecast.model.plan.demand import WindowDemand
+from noderotation.forecast.model.plan.plan import Plan, PoolPlan
+from noderotation.forecast.report import Report
+from noderotation.forecast.wording import counted, local, roughly
 from noderotation.output import closing, failed_nodes, words
 from noderotation.output.comparison import comparison_lines, cost_sentence
 from noderotation.output.harms import harms_of

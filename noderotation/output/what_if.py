@@ -7,10 +7,10 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Final, NamedTuple
 
-from forecast.report import Report
-from forecast.what_if import WhatIf
-from forecast.wording import counted
 from hooks.rotation.model.name_lists import format_name_list
+from noderotation.forecast.report import Report
+from noderotation.forecast.what_if import WhatIf
+from noderotation.forecast.wording import counted
 from noderotation.output import words
 from noderotation.output.answers import parts
 from noderotation.output.comparison import MEASURES, format_measure

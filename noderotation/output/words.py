@@ -8,18 +8,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final
 
-from forecast.check_report import Row
-from forecast.model import causes
-from forecast.model.active_rotations import ActiveRotation
-from forecast.model.fleet import Fleet
-from forecast.model.plan import Plan, PoolPlan
-from forecast.model.pool_status import PoolStatusReport, RotationProgress
-from forecast.model.pre_pull_status import PrePullStatus
-from forecast.model.safety_status import SkippedNode, describe_broken
-from forecast.model.simulated_node import Assumptions, Attempt, Cause, SimulatedNode
-from forecast.model.verification import PendingVerification
-from forecast.wording import counted, local, roughly
-from hooks.rotation.checks.hazards import JOB_REASONS
+from hooks.rotation.checks.may_move.hazards import JOB_REASONS
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
@@ -36,6 +25,22 @@ from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, STRANDED_ADVICE, i
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import describe_origin, name_workloads
+from noderotation.forecast.check_report import Row
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.active_rotations import ActiveRotation
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.simulated_node import (
+    Assumptions,
+    Attempt,
+    Cause,
+    SimulatedNode,
+)
+from noderotation.forecast.model.engine.verification import PendingVerification
+from noderotation.forecast.model.plan.plan import Plan, PoolPlan
+from noderotation.forecast.model.status.pool_status import PoolStatusReport, RotationProgress
+from noderotation.forecast.model.status.pre_pull_status import PrePullStatus
+from noderotation.forecast.model.status.safety_status import SkippedNode, describe_broken
+from noderotation.forecast.wording import counted, local, roughly
 from noderotation.output import failed_nodes, move_first
 
 EXPIRED, FALLBACK, DRIFT, STAYS = "expired", "fallback", "drift", "stays"

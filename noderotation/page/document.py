@@ -13,13 +13,13 @@ from typing import Final
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
-from forecast import drift_outlook
-from forecast.model.causes import with_period
-from forecast.model.plan import Plan
-from forecast.model.pool_status import pool_status_of
-from forecast.model.simulated_node import SimulatedNode
-from forecast.report import Report
-from forecast.wording import counted, local, roughly
+from noderotation.forecast import drift_outlook
+from noderotation.forecast.model.engine.causes import with_period
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
+from noderotation.forecast.model.plan.plan import Plan
+from noderotation.forecast.model.status.pool_status import pool_status_of
+from noderotation.forecast.report import Report
+from noderotation.forecast.wording import counted, local, roughly
 from noderotation.output import failed_nodes, words
 from noderotation.output.answers.parts import drift_headline, next_image_hint
 from noderotation.output.comparison import measure_rows

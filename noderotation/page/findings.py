@@ -7,16 +7,17 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from forecast.check_report import Row
-from forecast.model import causes, pod_risks
-from forecast.model.causes import Meaning
-from forecast.model.moves import Outage
-from forecast.model.simulated_node import SimulatedNode
-from forecast.report import Report
-from forecast.wording import counted, local
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
+from noderotation.forecast.check_report import Row
+from noderotation.forecast.model.comparison import pod_risks
+from noderotation.forecast.model.comparison.moves import Outage
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.causes import Meaning
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
+from noderotation.forecast.report import Report
+from noderotation.forecast.wording import counted, local
 from noderotation.output import words
 from noderotation.page.levels import ALONE, FATAL, LEVELS, WARNING
 from noderotation.page.overview import PoolRow

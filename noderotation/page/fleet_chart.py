@@ -10,7 +10,7 @@ from datetime import datetime, tzinfo
 from math import sqrt
 from typing import Final, NamedTuple
 
-from forecast.model.plan import Plan
+from noderotation.forecast.model.plan.plan import Plan
 from noderotation.page.overview import PoolRow
 from noderotation.page.timeline import zoom_to
 

@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
 
-from forecast.model.comparison import Measures
-from forecast.model.demand import WindowDemand
-from forecast.model.plan import PoolPlan
-from forecast.model.simulated_node import SimulatedNode
-from forecast.report import Report
-from forecast.wording import counted
 from hooks.rotation.model.durations import format_human_duration
+from noderotation.forecast.model.comparison.comparison import Measures
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
+from noderotation.forecast.model.plan.demand import WindowDemand
+from noderotation.forecast.model.plan.plan import PoolPlan
+from noderotation.forecast.report import Report
+from noderotation.forecast.wording import counted
 from noderotation.output import words
 from noderotation.page.levels import ALONE, FATAL, GOOD, LEVELS, WARNING
 

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final
 
-from forecast.model.plan import Plan, PoolPlan
-from forecast.model.simulated_node import SimulatedNode
-from forecast.wording import local
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
+from noderotation.forecast.model.plan.plan import Plan, PoolPlan
+from noderotation.forecast.wording import local
 from noderotation.output import words
 
 _MINUTE: Final = timedelta(minutes=1)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from forecast.model import pod_risks
-from forecast.model.obstacles import DRAIN_FORCED, SINGLE_REPLICA
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.reasons import Reason
+from noderotation.forecast.model.comparison import pod_risks
+from noderotation.forecast.model.plan.obstacles import DRAIN_FORCED, SINGLE_REPLICA
 
 TITLES: Final[dict[str, str]] = {
     ObjectCode.POLICY_INVALID: "A RotationPolicy is invalid",

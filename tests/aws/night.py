@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing_extensions import override
 
-from simulator.cluster.objects import name_of
-from simulator.verdict.checks import complaints
-from simulator.verdict.queries import anchors, has_condition, is_leaving, is_ready
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.checks import complaints
+from noderotation.simulator.verdict.queries import anchors, has_condition, is_leaving, is_ready
+from noderotation.simulator.verdict.rotations import rotations
 from tests.aws.manifests import guide_example, quick_recommended_policy
 from tests.aws.mock.cloud import Cloud, Instance
 from tests.aws.mock.zones import SHARED_NETWORK

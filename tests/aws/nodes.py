@@ -12,7 +12,7 @@ from datetime import UTC, datetime, timedelta
 
 import yaml
 
-from simulator.cluster.controllers.kubelets import REJECTED_IMAGES
+from noderotation.simulator.cluster.controllers.kubelets import REJECTED_IMAGES
 from tests.aws.mock.catalogue import InstanceType
 from tests.aws.mock.cloud import Cloud, Instance
 from tests.aws.mock.images import BAD_RELEASE

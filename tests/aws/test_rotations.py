@@ -9,8 +9,8 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.controllers.podstatus import is_rejected
-from simulator.verdict.queries import (
+from noderotation.simulator.cluster.controllers.podstatus import is_rejected
+from noderotation.simulator.verdict.queries import (
     DO_NOT_DISRUPT,
     POOL_LABEL,
     RETURNS,

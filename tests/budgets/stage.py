@@ -11,8 +11,8 @@ from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport
-from simulator.cluster.controller import Pace
-from simulator.cluster.karpenter.disruption.budgets import allowed
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.karpenter.disruption.budgets import allowed
 from tests.scenarios.hard_pools import WithCommands
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from noderotation.commands.main import group
-from simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
 from tests.budgets.stage import DAY, Managed
 from tests.scenarios.policies import policy, stamp
 from tests.scenarios.stage import Object

@@ -11,7 +11,7 @@ import yaml
 
 from hooks import names
 from hooks.cluster import transport
-from simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
 from tests.budgets.stage import DAY, DEFAULT, EVENING, HOUR, Managed, refusal
 from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp

@@ -13,8 +13,8 @@ from hooks.protocol.policy import parse_policy
 from hooks.rotation.disruption.managed import wanted_change
 from hooks.rotation.state.records import to_annotation
 from hooks.sync.rotationpolicy import sync
-from simulator.cluster.httpapi.targets import prefix_of
-from simulator.cluster.store.kinds import SERVED
+from noderotation.simulator.cluster.httpapi.targets import prefix_of
+from noderotation.simulator.cluster.store.kinds import SERVED
 from tests.cli.test_doctor import CRDS, POLICIES, PROXY, calls
 from tests.cluster.standin import Reply, Seen, StandIn
 from tests.cluster.things import POOLS

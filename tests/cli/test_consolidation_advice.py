@@ -22,7 +22,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.consolidation import paused_time
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, occurrences
 from noderotation.commands.check import command
-from simulator.cluster.karpenter.disruption.budgets import allowed, next_change
+from noderotation.simulator.cluster.karpenter.disruption.budgets import allowed, next_change
 from tests.cli.conftest import Run
 from tests.cluster.standin import StandIn
 from tests.cluster.things import CLAIMS, POOLS

@@ -12,10 +12,10 @@ import click
 import pytest
 from typing_extensions import override
 
-from forecast.inputs import Inputs
 from hooks.cluster.errors import MalformedObject
 from hooks.rotation.model.policy import InvalidPolicy
 from noderotation.console import InputError
+from noderotation.forecast.inputs import Inputs
 from noderotation.inputs.access import Access
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source

@@ -28,7 +28,7 @@ def test_each_subcommand_is_a_command_of_that_name(name: str) -> None:
 
 
 def test_the_image_of_the_server_says_that_it_has_no_demo(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(sys.modules, "simulator", None)
+    monkeypatch.setitem(sys.modules, "noderotation.simulator", None)
     result = CliRunner().invoke(group, ["demo"])
     assert result.exit_code == 2
     assert "The demo command is not included in the server's image" in result.output
@@ -47,7 +47,9 @@ def test_the_help_lists_all_in_their_order() -> None:
 
 
 def test_the_servers_load_neither_the_forecast_nor_the_simulator() -> None:
-    unwanted = ("forecast", "simulator", "noderotation.inputs", "noderotation.output")
+    unwanted = tuple(
+        f"noderotation.{each}" for each in ("forecast", "simulator", "inputs", "output")
+    )
     script = (
         "import sys, noderotation.commands.main, noderotation.commands.serve; print(*sys.modules)"
     )

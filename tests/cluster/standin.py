@@ -19,11 +19,11 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 from typing_extensions import override
 from urllib3 import HTTPHeaderDict
 
-from simulator.cluster.httpapi.httpserver import Answer, Request
-from simulator.cluster.httpapi.server import ApiServer
-from simulator.cluster.httpapi.targets import prefix_of
-from simulator.cluster.store.defaults import complete
-from simulator.cluster.store.kinds import SERVED
+from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request
+from noderotation.simulator.cluster.httpapi.server import ApiServer
+from noderotation.simulator.cluster.httpapi.targets import prefix_of
+from noderotation.simulator.cluster.store.defaults import complete
+from noderotation.simulator.cluster.store.kinds import SERVED
 from tests.support.editable_store import EditableStore, Objects, key_of, target_of
 
 Json = dict[str, Any]

@@ -18,8 +18,8 @@ from hooks.cluster.credentials import find_access
 from hooks.cluster.history import HistoryApi
 from hooks.history.retention import Retention
 from hooks.sync.history import HistoryWriter
-from simulator.cluster.httpapi.server import ApiServer
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.httpapi.server import ApiServer
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.compatibility.clusters import Cluster, Json
 from tests.compatibility.marks import PREFIX, note

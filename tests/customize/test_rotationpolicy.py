@@ -9,8 +9,8 @@ import pytest
 
 from hooks.customize.rotationpolicy import customize
 from hooks.protocol.errors import ShapeError
-from simulator.cluster.metacontroller.answers import decode_customize
-from simulator.cluster.selectors import EVERYTHING
+from noderotation.simulator.cluster.metacontroller.answers import decode_customize
+from noderotation.simulator.cluster.selectors import EVERYTHING
 
 POLICIES = {"apiVersion": "noderotation.io/v1alpha1", "resource": "rotationpolicies"}
 POOLS = {"apiVersion": "karpenter.sh/v1", "resource": "nodepools"}

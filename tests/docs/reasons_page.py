@@ -8,10 +8,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from forecast.model.causes import as_sentence
 from hooks import names
 from hooks.rotation.model.reason_traits import On, Topic
 from hooks.rotation.model.reasons import Reason
+from noderotation.forecast.model.engine.causes import as_sentence
 from tests.docs.pages import ROOT, section
 
 PATH = ROOT / "docs" / "reference/reasons.md"

@@ -41,7 +41,9 @@ def test_every_member_and_column_is_described() -> None:
 
 
 def test_every_cause_and_gap_is_described() -> None:
-    source = "".join(file.read_text() for file in (ROOT / "forecast" / "history").glob("*.py"))
+    source = "".join(
+        file.read_text() for file in (ROOT / "noderotation/forecast/history").glob("*.py")
+    )
     codes = set(re.findall(r'(?:(?:AgeCause|Unknown|_about_nodes)\(\s*|: Final = )"(\w+)"', source))
     assert len(codes) > 10
     assert [code for code in codes if f"`{code}`" not in PAGE] == []

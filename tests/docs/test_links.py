@@ -37,7 +37,7 @@ def test_the_files_that_a_page_names_are_there(page: Path) -> None:
 
 
 def test_the_pages_that_code_and_manifests_name_exist() -> None:
-    folders = "charts crds examples forecast hooks manifests noderotation prerequisites simulator"
+    folders = "charts crds examples hooks manifests noderotation prerequisites"
     search = ["grep", "-rIohE", r"(^|[^/])docs/[a-z0-9/-]+\.md(#[a-z0-9-]+)?", "Makefile"]
     found = subprocess.check_output([*search, *folders.split()], cwd=ROOT, text=True)
     for page, anchor in re.findall(r"(docs/.*\.md)#?(.*)", found):

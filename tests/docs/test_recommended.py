@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from forecast.recommended import CHART_VALUES, RECOMMENDED_POLICY
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
+from noderotation.forecast.recommended import CHART_VALUES, RECOMMENDED_POLICY
 from noderotation.output.suggest.manifest import changed_settings
 from tests.docs.pages import PAGES, ROOT
 from tests.forecast.dumps import node, policy, pool, run

@@ -6,15 +6,13 @@ import re
 from typing import get_args, get_type_hints
 from unittest.mock import ANY
 
-from forecast.model import causes, obstacles, pod_risks
-from forecast.model.simulated_node import SimulatedNode
 from hooks import names
 from hooks.drain import reasons as drain
 from hooks.drain.last_replica import DENIALS
 from hooks.drain.reasons import Outcome
 from hooks.drain.verdict import TABLE as EVICTIONS
 from hooks.drain.writes import Code as AnnotationCode
-from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.checks.may_move.hazards import HAZARD_REASONS
 from hooks.rotation.disruption.managed import Obstacle
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.codes import Code, ObjectCode
@@ -22,6 +20,10 @@ from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.reports.events import NORMAL_EVENTS
 from hooks.rotation.reports.ready_condition import ReadyReason
 from hooks.telemetry import drainlog
+from noderotation.forecast.model.comparison import pod_risks
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
+from noderotation.forecast.model.plan import obstacles
 from tests.docs.pages import ROOT, section
 from tests.docs.reasons_page import REASONS, events, generate, rows, subsection
 from tests.support.event_kinds import EVENT_KINDS

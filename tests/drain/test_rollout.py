@@ -18,7 +18,7 @@ from hooks.drain.rollout import (
     is_settled,
     resolve_bounds,
 )
-from simulator.cluster.controllers.intorstring import fenceposts
+from noderotation.simulator.cluster.controllers.intorstring import fenceposts
 from tests.drain.things import DEPLOYMENT
 
 SHARES: tuple[int | str, ...] = (0, 1, 2, "0%", "1%", "25%", "50%", "99%", "100%", "101%", "200%")

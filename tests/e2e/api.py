@@ -17,7 +17,7 @@ from typing import Any, TypeAlias
 
 import requests
 
-from simulator.cluster.metacontroller.clientgo.streams import cut_off
+from noderotation.simulator.cluster.metacontroller.clientgo.streams import cut_off
 
 Object: TypeAlias = dict[str, Any]
 MERGE_PATCH = "application/merge-patch+json"

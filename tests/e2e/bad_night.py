@@ -5,9 +5,15 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
-from simulator.cluster.controllers.podstatus import is_pull_failing, is_rejected
-from simulator.cluster.objects import name_of, uid_of
-from simulator.verdict.queries import anchors, has_condition, is_leaving, is_ready, label
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing, is_rejected
+from noderotation.simulator.cluster.objects import name_of, uid_of
+from noderotation.simulator.verdict.queries import (
+    anchors,
+    has_condition,
+    is_leaving,
+    is_ready,
+    label,
+)
 from tests.e2e.api import Object
 from tests.e2e.probes import Registry
 from tests.e2e.stage import RealStage

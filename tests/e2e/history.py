@@ -16,8 +16,8 @@ from typing import Self
 
 import requests
 
-from simulator.cluster.store.queryselectors import Matcher, matcher_from
-from simulator.verdict.history import Change, Object, write
+from noderotation.simulator.cluster.store.queryselectors import Matcher, matcher_from
+from noderotation.simulator.verdict.history import Change, Object, write
 from tests.e2e.api import GROUPS, Api, Watch
 from tests.scenarios.embedded_api import RESOURCES
 from tests.scenarios.stage import LONGEST

@@ -177,7 +177,7 @@ class Installation:
         arguments = (
             sys.executable,
             "-m",
-            "simulator.cluster.metacontroller",
+            "noderotation.simulator.cluster.metacontroller",
             f"--server={self._plane.url}",
             f"--token-file={self._plane.credentials.token_file(CONTROLLER)}",
             f"--ca-file={self._plane.ca}",

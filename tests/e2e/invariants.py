@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
-from simulator.verdict.checks import ALWAYS, complaints
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.checks import ALWAYS, complaints
+from noderotation.simulator.verdict.history import Change
 from tests.e2e.replay import TIMEOUTS
 from tests.scenarios.apps import RACES
 from tests.scenarios.comparison import pools

@@ -12,8 +12,8 @@ from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
-from simulator.verdict.history import Change, Object
-from simulator.verdict.times import parse_duration
+from noderotation.simulator.verdict.history import Change, Object
+from noderotation.simulator.verdict.times import parse_duration
 
 
 class PlanningTimes:

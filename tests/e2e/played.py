@@ -10,7 +10,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from simulator.verdict.history import Change, write
+from noderotation.simulator.verdict.history import Change, write
 from tests.scenarios.comparison import Compared
 
 FOLDER = "NODEROTATION_KEEP_HISTORIES"

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from typing import TypeAlias
 
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change
 from tests.e2e.invariants import checked_on_timeout
 from tests.e2e.played import keep
 from tests.e2e.stage import RealStage

@@ -15,9 +15,13 @@ from http import HTTPStatus
 
 import requests
 
-from simulator.cluster.controllers import kubelets, podstatus
-from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES, NodeImages, failed_pulls
-from simulator.verdict.queries import annotation, is_leaving, is_ready, label
+from noderotation.simulator.cluster.controllers import kubelets, podstatus
+from noderotation.simulator.cluster.controllers.images import (
+    UNREACHABLE_REGISTRIES,
+    NodeImages,
+    failed_pulls,
+)
+from noderotation.simulator.verdict.queries import annotation, is_leaving, is_ready, label
 from tests.e2e.api import Api, Object
 from tests.scenarios.faults import PROBED
 

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TypeAlias
 
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.registry import scenarios
 

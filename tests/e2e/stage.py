@@ -20,8 +20,8 @@ from pathlib import Path
 from types import MappingProxyType, TracebackType
 from typing import Self
 
-from simulator.verdict.history import Change
-from simulator.verdict.queries import POOL_LABEL, SURGE_FOR
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import POOL_LABEL, SURGE_FOR
 from tests.cluster.kubeconfigs import after_context
 from tests.e2e.api import Api
 from tests.e2e.control_plane import ControlPlane

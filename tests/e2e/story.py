@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 
-from simulator.verdict.history import Change
-from simulator.verdict.queries import (
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import (
     ANCHOR,
     POOL_LABEL,
     STATE,

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 import pytest
 
 from hooks import names
-from simulator.verdict.queries import annotation
+from noderotation.simulator.verdict.queries import annotation
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.installation import SERVICE_ACCOUNT, Installation

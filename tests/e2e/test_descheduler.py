@@ -17,10 +17,10 @@ from functools import partial
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import name_of, namespace_of, uid_of
-from simulator.cluster.scheduling.taints import UNSCHEDULABLE
-from simulator.verdict.queries import annotation, is_leaving, is_ready, label
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import name_of, namespace_of, uid_of
+from noderotation.simulator.cluster.scheduling.taints import UNSCHEDULABLE
+from noderotation.simulator.verdict.queries import annotation, is_leaving, is_ready, label
 from tests.e2e.api import Object
 from tests.e2e.bad_night import BadNight
 from tests.e2e.control_plane import ControlPlane

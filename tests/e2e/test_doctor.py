@@ -20,7 +20,7 @@ from hooks import names
 from hooks.cluster.dry_run import DryRunClient
 from hooks.cluster.transport import Response
 from noderotation.commands.main import group
-from simulator.verdict.queries import annotation
+from noderotation.simulator.verdict.queries import annotation
 from tests.e2e.api import Object
 from tests.e2e.audit import WRITES
 from tests.e2e.control_plane import ControlPlane

@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from hooks import names
-from simulator.verdict.history import write
+from noderotation.simulator.verdict.history import write
 from tests.e2e.api import GROUPS, Object
 from tests.e2e.audit import HOOKS, asked, excesses, granted, idle
 from tests.e2e.conftest import Say

@@ -6,7 +6,7 @@ from itertools import count
 from typing import Any
 
 from hooks import names
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change
 from tests.e2e.drain.told import Ready, Told
 
 WHERE = {"namespace": "here", "name": "app"}

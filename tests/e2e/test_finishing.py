@@ -11,8 +11,8 @@ from datetime import datetime, timedelta
 import pytest
 
 from hooks import names
-from simulator.cluster.objects import annotations_of, name_of
-from simulator.verdict.queries import anchors, is_leaving, is_ready
+from noderotation.simulator.cluster.objects import annotations_of, name_of
+from noderotation.simulator.verdict.queries import anchors, is_leaving, is_ready
 from tests.e2e.api import Object
 from tests.e2e.bad_night import IMAGE, BadNight
 from tests.e2e.control_plane import ControlPlane

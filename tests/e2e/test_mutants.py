@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from simulator.verdict.checks import ALWAYS, complaints
+from noderotation.simulator.verdict.checks import ALWAYS, complaints
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation

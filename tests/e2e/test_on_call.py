@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.podstatus import is_pull_failing
-from simulator.cluster.objects import name_of, uid_of
-from simulator.verdict.queries import is_leaving
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing
+from noderotation.simulator.cluster.objects import name_of, uid_of
+from noderotation.simulator.verdict.queries import is_leaving
 from tests.e2e.conftest import Say
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder

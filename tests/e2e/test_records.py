@@ -16,7 +16,7 @@ from hooks.cluster.credentials import find_access
 from hooks.history import model
 from hooks.history.gaps import declared_gaps
 from hooks.protocol.history import parse_node_inventory
-from simulator.verdict.node_history import differences, happenings, unfounded
+from noderotation.simulator.verdict.node_history import differences, happenings, unfounded
 from tests.e2e.conftest import Say
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from simulator.verdict.checks import complaints
-from simulator.verdict.rotations import medians, rotations
+from noderotation.simulator.verdict.checks import complaints
+from noderotation.simulator.verdict.rotations import medians, rotations
 from tests.e2e.audit import asked, calls, excesses, granted
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import REJECTED_IMAGES
+from noderotation.simulator.cluster.controllers.kubelets import REJECTED_IMAGES
 from tests.e2e.bad_night import IMAGE, BadNight
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder

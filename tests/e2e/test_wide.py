@@ -7,11 +7,11 @@ from collections.abc import Iterator
 import pytest
 
 from hooks import names
-from simulator.verdict.budgets import budgets_kept
-from simulator.verdict.case import Case
-from simulator.verdict.queries import anchors, annotation, is_ready
-from simulator.verdict.rotations import most_at_once, rotations
-from simulator.verdict.shares import shares_are_kept
+from noderotation.simulator.verdict.budgets import budgets_kept
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.queries import anchors, annotation, is_ready
+from noderotation.simulator.verdict.rotations import most_at_once, rotations
+from noderotation.simulator.verdict.shares import shares_are_kept
 from tests.e2e.bad_night import BadNight
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder

@@ -18,8 +18,8 @@ from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.model.disruption import Disruption
-from simulator.verdict.lifecycle import all_replaced
-from simulator.verdict.queries import anchors, has_condition
+from noderotation.simulator.verdict.lifecycle import all_replaced
+from noderotation.simulator.verdict.queries import anchors, has_condition
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.installation import CHECKOUT, Installation, command, python_path

@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from hooks import names
-from hooks.rotation.checks.candidate import Candidate, PoolSituation, Situation
+from hooks.rotation.checks.may_start.candidate import Candidate, PoolSituation, Situation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason

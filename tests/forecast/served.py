@@ -9,8 +9,8 @@ from pathlib import Path
 from click.testing import CliRunner, Result
 
 from noderotation.commands.main import group
-from simulator.cluster.httpapi.server import ApiServer
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.httpapi.server import ApiServer
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import NOW, Object, at
 

@@ -12,10 +12,6 @@ from random import Random
 
 import pytest
 
-from forecast.model.fleet import Fleet as Snapshot
-from forecast.model.simulated_node import Assumptions, SimulatedNode
-from forecast.model.simulation import InitialPoolState, simulate
-from forecast.model.verification import Evidence
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Exclusion, Policy, Window
@@ -23,6 +19,10 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.backlog import backlog_of
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.timetable import Timetable
+from noderotation.forecast.model.engine.fleet import Fleet as Snapshot
+from noderotation.forecast.model.engine.simulated_node import Assumptions, SimulatedNode
+from noderotation.forecast.model.engine.simulation import InitialPoolState, simulate
+from noderotation.forecast.model.engine.verification import Evidence
 from tests.forecast.solver import fewest_misses, start_slots
 from tests.support.observations import observed
 

@@ -11,15 +11,15 @@ import pytest
 from click.testing import CliRunner
 from typing_extensions import override
 
-from forecast.model import alone
-from forecast.model.working_hours import WorkingHours
 from noderotation.commands.main import group
-from simulator.cluster.httpapi.bodies import refused
-from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
-from simulator.cluster.httpapi.server import ApiServer
-from simulator.cluster.store.apierrors import forbidden
-from simulator.cluster.store.kinds import ROTATIONPOLICIES, SERVED
-from simulator.cluster.store.store import ObjectStore
+from noderotation.forecast.model.comparison import alone
+from noderotation.forecast.model.engine.working_hours import WorkingHours
+from noderotation.simulator.cluster.httpapi.bodies import refused
+from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request, Stream
+from noderotation.simulator.cluster.httpapi.server import ApiServer
+from noderotation.simulator.cluster.store.apierrors import forbidden
+from noderotation.simulator.cluster.store.kinds import ROTATIONPOLICIES, SERVED
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import (
     KEPT,

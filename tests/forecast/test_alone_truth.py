@@ -7,9 +7,9 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from forecast.model.simulated_node import Assumptions
-from forecast.report import build_report
-from simulator.verdict.history import Change
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.report import build_report
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.embedded_stage import START
 from tests.scenarios.foreseen import snapshot_of
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape

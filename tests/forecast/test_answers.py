@@ -7,10 +7,10 @@ import re
 
 import pytest
 
-from forecast.model.simulated_node import Assumptions
-from forecast.report import Report, build_report
-from forecast.selection import Question, Selection, narrow, select
 from noderotation.console import to_json
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.report import Report, build_report
+from noderotation.forecast.selection import Question, Selection, narrow, select
 from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.output.answers.render import render_answer

@@ -15,10 +15,6 @@ from random import Random
 
 import pytest
 
-from forecast.model.fleet import Fleet
-from forecast.model.request import Selectors, build_request
-from forecast.model.request_estimate import RequestEstimate, estimate_request
-from forecast.model.simulated_node import Assumptions
 from hooks.cluster.admin import AdminClient
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
@@ -26,6 +22,10 @@ from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.placeholder import placeholder_name_for
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.requests.estimate import RequestEstimate, estimate_request
+from noderotation.forecast.model.requests.request import Selectors, build_request
 from noderotation.inputs import cluster_reading, listing
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import KEPT, NOW, Object, at, budget, node, ours, pod, policy, pool, run
@@ -191,7 +191,9 @@ def test_the_estimate_of_rotate_matches_that_of_a_simulation_of_all_pools(
         narrow = cluster_reading.OnDemandReader(listing.Listing(client.connection, [], ())).answer(
             estimate
         )
-        monkeypatch.setattr("forecast.model.request_estimate.linked_pools", lambda *_: POOLS)
+        monkeypatch.setattr(
+            "noderotation.forecast.model.requests.estimate.linked_pools", lambda *_: POOLS
+        )
         assert narrow == estimate(
             cluster_reading.read_all_pools(listing.Listing(client.connection, [], ())).fleet
         )

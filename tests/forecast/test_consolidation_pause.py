@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from forecast.recommended import RECOMMENDED_POLICY
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.disruption.consolidation_pause import time_after_window
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
+from noderotation.forecast.recommended import RECOMMENDED_POLICY
 from tests.forecast.dumps import Object, policy, pool
 from tests.forecast.test_suggest import suggested, with_changes
 from tests.support.recommended import RECOMMENDED_SPEC

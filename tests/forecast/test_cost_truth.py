@@ -7,11 +7,11 @@ from datetime import timedelta
 
 import pytest
 
-from forecast.model.simulated_node import Assumptions
-from forecast.report import build_report
-from simulator.cluster.controllers.images import PULL_TIME
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.verdict.history import Change
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.report import build_report
+from noderotation.simulator.cluster.controllers.images import PULL_TIME
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.foreseen import snapshot_of
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape
 from tests.scenarios.policies import policy, stamp

@@ -13,7 +13,7 @@ import pytest
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
 from hooks.rotation.disruption.budgets import drift_budgets_of
-from simulator.cluster.karpenter.disruption.budgets import allowed
+from noderotation.simulator.cluster.karpenter.disruption.budgets import allowed
 from tests.forecast.dumps import (
     KEPT,
     NO_DRIFT,

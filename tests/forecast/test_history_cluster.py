@@ -12,9 +12,9 @@ from click.testing import CliRunner, Result
 
 from hooks import names
 from noderotation.commands.main import group
-from simulator.cluster.httpapi.bodies import NOT_SERVED, answer
-from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
-from simulator.cluster.httpapi.server import ApiServer
+from noderotation.simulator.cluster.httpapi.bodies import NOT_SERVED, answer
+from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request, Stream
+from noderotation.simulator.cluster.httpapi.server import ApiServer
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import NOW, Object, budget, pod
 from tests.forecast.histories import healthy, record, running

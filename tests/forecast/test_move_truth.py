@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from forecast.model.plan import Plan
 from hooks import names
-from simulator.cluster.controllers import kubelets
-from simulator.verdict.queries import is_leaving
+from noderotation.forecast.model.plan.plan import Plan
+from noderotation.simulator.cluster.controllers import kubelets
+from noderotation.simulator.verdict.queries import is_leaving
 from tests.forecast.test_truth import ASSUMED, MINUTE, compare, window
 from tests.scenarios.apps import Apps, budget_over
 from tests.scenarios.embedded_stage import EmbeddedStage

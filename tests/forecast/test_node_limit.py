@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from forecast.model.simulated_node import Assumptions
-from forecast.suggest.comparison import forecast_alone, forecast_pools
-from forecast.suggest.needs import Request
 from hooks import names
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.suggest.comparison import forecast_alone, forecast_pools
+from noderotation.forecast.suggest.needs import Request
 from noderotation.inputs import listing
 from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from forecast.model import causes
 from noderotation.commands.main import group
+from noderotation.forecast.model.engine import causes
 from noderotation.inputs import documents, text_values
 from tests.forecast.dumps import EXAMPLE, at, dump, node, ours, planned, pod, policy, pool, run
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from forecast.history.pod_names import owners_of_pod
+from noderotation.forecast.history.pod_names import owners_of_pod
 
 LONG = "a" * 55
 WORKLOADS = (

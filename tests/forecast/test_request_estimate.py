@@ -9,10 +9,6 @@ from typing import Any
 
 import pytest
 
-from forecast.model.fleet import Fleet
-from forecast.model.request import Request, Selectors
-from forecast.model.request_estimate import RequestEstimate, estimate_request
-from forecast.model.simulated_node import Assumptions
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -22,6 +18,10 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
 from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord
 from hooks.rotation.model.selectors import Selector
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.requests.estimate import RequestEstimate, estimate_request
+from noderotation.forecast.model.requests.request import Request, Selectors
 from noderotation.output.rollout import Answer
 from noderotation.output.rollout_json import as_json
 from tests.support.observations import SUSPENDED, observed

@@ -16,14 +16,14 @@ from typing import Any, TypeAlias
 
 import pytest
 
-from forecast.model.simulated_node import Assumptions
 from hooks import names
-from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.checks.start import NODE_CHECKS, START_CHECKS, NodeCheck
+from hooks.rotation.checks.may_start.candidate import Candidate
+from hooks.rotation.checks.may_start.start import NODE_CHECKS, START_CHECKS, NodeCheck
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Taint
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.status import status_of
+from noderotation.forecast.model.engine.simulated_node import Assumptions
 from tests.docs.pages import ROOT
 from tests.forecast import dumps
 from tests.forecast.added_checks import MINUTE, ZONES
@@ -37,7 +37,7 @@ from tests.support.mutants import Mutant, Substitution, mutate
 Starts: TypeAlias = dict[str, float]
 """The seconds after which the rotation of each zone's node starts."""
 
-START = "hooks/rotation/checks/start.py"
+START = "hooks/rotation/checks/may_start/start.py"
 SECOND = timedelta(seconds=1)
 ADDED = {
     "Pool": "a_request_waits_five_minutes",

@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 import yaml
 
-from forecast.suggest import suggestion
-from forecast.suggest.comparison import forecast_pools
+from noderotation.forecast.suggest import suggestion
+from noderotation.forecast.suggest.comparison import forecast_pools
 from tests.forecast.dumps import DAYS, Object, at, budget, node, planned, policy, pool, run
 from tests.forecast.test_suggest import HOUR, a_pool, drifted, governing, labelled, nodes, prose
 from tests.support.mergepatch import merged

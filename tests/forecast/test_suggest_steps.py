@@ -19,7 +19,7 @@ import yaml
 from click.testing import CliRunner
 
 from noderotation.commands.main import group
-from simulator.verdict.queries import POOL_LABEL
+from noderotation.simulator.verdict.queries import POOL_LABEL
 from tests.forecast.test_suggest_truth import HOUR, MINUTE, deadline_of, skip_to
 from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import policy, stamp

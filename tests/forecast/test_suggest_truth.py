@@ -18,7 +18,7 @@ from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.policy.windows import occurrences
-from simulator.verdict.queries import POOL_LABEL, is_leaving
+from noderotation.simulator.verdict.queries import POOL_LABEL, is_leaving
 from tests.forecast.test_truth import share_a_budget
 from tests.scenarios.embedded_machines import PACE
 from tests.scenarios.embedded_stage import EmbeddedStage

@@ -12,15 +12,15 @@ from random import Random
 
 import pytest
 
-from forecast.model.fleet import Fleet
-from forecast.model.simulated_node import Assumptions, NodeLoad, SimulatedNode
-from forecast.model.simulation import InitialPoolState, simulate
-from forecast.model.verification import Evidence
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.simulated_node import Assumptions, NodeLoad, SimulatedNode
+from noderotation.forecast.model.engine.simulation import InitialPoolState, simulate
+from noderotation.forecast.model.engine.verification import Evidence
 from tests.forecast.reference import open_parts, replacements, windows_of
 from tests.forecast.solver import fewest_misses_of_groups, start_slots
 from tests.support.observations import observed

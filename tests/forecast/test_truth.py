@@ -14,12 +14,12 @@ from random import Random
 
 import pytest
 
-from forecast.model.plan import Plan
-from forecast.model.simulated_node import Assumptions
 from hooks import names
-from hooks.rotation.checks.simultaneous_starts import TURN_DELAY
+from hooks.rotation.checks.may_start.simultaneous_starts import TURN_DELAY
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.policy.due import fallback_after
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.plan.plan import Plan
 from tests.scenarios.apps import begin_apps
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.foreseen import foresee, grow, happened, planned

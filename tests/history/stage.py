@@ -13,9 +13,15 @@ from hooks.cluster import transport
 from hooks.history.gaps import declared_gaps
 from hooks.history.model import Gap
 from hooks.protocol.history import parse_node_inventory
-from simulator.cluster.errors import HookCallError
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.verdict.node_history import Happening, Key, Period, differences, happenings
+from noderotation.simulator.cluster.errors import HookCallError
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.verdict.node_history import (
+    Happening,
+    Key,
+    Period,
+    differences,
+    happenings,
+)
 from tests.scenarios.embedded_stage import START
 from tests.scenarios.stage import Object
 from tests.soak.lanes.direct import Replica

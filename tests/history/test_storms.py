@@ -14,7 +14,7 @@ import pytest
 
 from hooks import names
 from hooks.history import model
-from simulator.verdict.node_history import unfounded
+from noderotation.simulator.verdict.node_history import unfounded
 from tests.history.stage import FORBIDDEN, HistoryStage, periods
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool

@@ -9,7 +9,7 @@ import pytest
 from hooks.cluster.connection import Connection, connect
 from hooks.cluster.credentials import unauthenticated_access
 from hooks.cluster.history import HistoryApi
-from simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.httpapi import ApiServer
 from tests.history import transfers
 from tests.history.transfers import inventory_of
 from tests.simulator.cluster.store.worlds import World

@@ -12,7 +12,7 @@ from structlog.typing import EventDict
 
 from hooks import names
 from hooks.history import model
-from simulator.verdict.node_history import differences
+from noderotation.simulator.verdict.node_history import differences
 from tests.history.stage import FORBIDDEN, NO_CRD, HistoryStage
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import NAMESPACE, Shape

@@ -17,7 +17,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
-from simulator.verdict.queries import anchors, is_ready
+from noderotation.simulator.verdict.queries import anchors, is_ready
 from tests.e2e.api import Api
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.programs import metacontroller, programs

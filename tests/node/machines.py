@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
-from simulator.verdict.queries import label
+from noderotation.simulator.verdict.queries import label
 from tests.e2e.api import Object
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.processes import Child

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hooks import names
-from simulator.verdict.history import Change
-from simulator.verdict.queries import is_ready, label
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import is_ready, label
 from tests.e2e.api import Object
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder

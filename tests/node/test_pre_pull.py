@@ -7,7 +7,7 @@ from statistics import median
 import pytest
 
 from hooks import names
-from simulator.verdict.queries import is_leaving, is_ready
+from noderotation.simulator.verdict.queries import is_leaving, is_ready
 from tests.e2e.api import Object
 from tests.manifest_files import SYSTEM
 from tests.node.machines import OLD_KUBELET, OLD_POOL

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from typing_extensions import override
 
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.demo import installation
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.demo import installation
 from tests.soak.lanes.direct import Replica
 from tests.support.loopback import Loopback
 from tests.twin.clusters import DAY, EVERY_DAY, MONDAY, Cluster

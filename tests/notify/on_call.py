@@ -17,9 +17,9 @@ from typing import Any
 from click.testing import CliRunner
 
 from noderotation.commands.main import group
-from simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
-from simulator.cluster.controllers.podstatus import unready
-from simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
+from noderotation.simulator.cluster.controllers.podstatus import unready
+from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.notify.alerts import night_with_answers
 from tests.notify.nights import Night, TwoServers
 from tests.rotation.move.nights import MOVE_FIRST, at, change_policy, on_own_nodes, service

@@ -10,10 +10,9 @@ from typing import Any
 
 import pytest
 
-from forecast.model.fleet import Fleet
 from hooks import names
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.pre_delete import is_successor_due
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_write.pre_delete import is_successor_due
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision, Step
@@ -26,6 +25,7 @@ from hooks.rotation.policy.loads import loads_of
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.events import started_event
 from hooks.rotation.selection.candidates import near_deadline_hosts
+from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
 from tests.forecast import test_timetable_pools as random_pools

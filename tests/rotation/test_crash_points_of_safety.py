@@ -13,7 +13,7 @@ from functools import cache
 import pytest
 
 from hooks import names
-from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.checks.may_move.hazards import HAZARD_REASONS
 from hooks.rotation.model.decision import Step
 from tests.rotation.test_crash_points import EVERY
 from tests.support.arrivals import differences, ending, lines_of, recorded, strike

@@ -9,8 +9,8 @@ import pytest
 
 from hooks import names
 from hooks.protocol.records import parse_record
-from hooks.rotation.checks.hazards import find_hazards, job_hazards
-from hooks.rotation.checks.start import claim_blocker, pool_blocker
+from hooks.rotation.checks.may_move.hazards import find_hazards, job_hazards
+from hooks.rotation.checks.may_start.start import claim_blocker, pool_blocker
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step, Urgency
 from hooks.rotation.model.durations import HALF_A_DAY

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from simulator.cluster.httpapi import ApiServer, evictions
-from simulator.cluster.objects import Obj, name_of
-from simulator.cluster.store.kinds import (
+from noderotation.simulator.cluster.httpapi import ApiServer, evictions
+from noderotation.simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.store.kinds import (
     CONFIGMAPS,
     DEPLOYMENTS,
     NAMESPACES,
@@ -19,7 +19,7 @@ from simulator.cluster.store.kinds import (
     NODES,
     PODS,
 )
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.simulator.cluster.store.worlds import World, bound, node
 
 Kubectl = Callable[..., str]

@@ -11,8 +11,8 @@ from collections.abc import Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
-from simulator.verdict.history import Change
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.rotations import rotations
 from tests.scenarios.evicted import evicted, never_evicted
 from tests.scenarios.superfluous import superfluous, without_claims
 

@@ -8,9 +8,9 @@ from dataclasses import replace
 
 from typing_extensions import override
 
-from simulator.verdict.history import replay
-from simulator.verdict.lifecycle import placeholder_leaves_with_the_delete
-from simulator.verdict.queries import is_ready, label
+from noderotation.simulator.verdict.history import replay
+from noderotation.simulator.verdict.lifecycle import placeholder_leaves_with_the_delete
+from noderotation.simulator.verdict.queries import is_ready, label
 from tests.scenarios.driver import COUNTING, RotationDriver
 from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.scenarios.stage import Object, Stage

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
 
-from simulator.verdict.history import Change, Object, replay
-from simulator.verdict.queries import (
+from noderotation.simulator.verdict.history import Change, Object, replay
+from noderotation.simulator.verdict.queries import (
     ANCHOR,
     CORDONED,
     POOL_LABEL,
@@ -25,7 +25,7 @@ from simulator.verdict.queries import (
     label,
     node_of,
 )
-from simulator.verdict.rotations import Rotation, most_at_once, rotations
+from noderotation.simulator.verdict.rotations import Rotation, most_at_once, rotations
 from tests.scenarios.accepted import UNTOLD, Comparable, comparable, in_fixed_order
 
 Facts = tuple[tuple[str, Callable[[Object], object]], ...]

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 
 from typing_extensions import override
 
-from simulator.verdict.queries import STATE, annotation
+from noderotation.simulator.verdict.queries import STATE, annotation
 from tests.scenarios.interposer import Rule, Sent
 from tests.scenarios.signals.embedded import EmbeddedListeningStage
 

@@ -7,11 +7,11 @@ from datetime import datetime, timedelta
 from random import Random
 from typing import NamedTuple
 
-from forecast.model.plan import Plan
-from forecast.model.simulated_node import Assumptions, TimeRange
-from forecast.report import build_report
 from hooks.protocol.karpenter import parse_nodeclaim
-from simulator.cluster.controllers.kubelets import STOP_AFTER
+from noderotation.forecast.model.engine.simulated_node import Assumptions, TimeRange
+from noderotation.forecast.model.plan.plan import Plan
+from noderotation.forecast.report import build_report
+from noderotation.simulator.cluster.controllers.kubelets import STOP_AFTER
 from tests.e2e.stages import DIES_AFTER
 from tests.scenarios.faults import ready_after, set_drifted
 from tests.scenarios.foreseen import snapshot_of

@@ -1,7 +1,8 @@
 """Drives the rotations of one world's pool, and reads off the history how they went.
 
 Owns asking for rotations, waiting for their end, and what the history says of them. Leaves waiting
-for their steps to :mod:`.steps`, and the judgement of whole histories to :mod:`simulator.verdict`.
+for their steps to :mod:`.steps`, and the judgement of whole histories to
+:mod:`noderotation.simulator.verdict`.
 """
 
 from __future__ import annotations
@@ -10,11 +11,11 @@ from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import Any
 
-from simulator.verdict.case import Case, Check, OperatorMark
-from simulator.verdict.checks import ALWAYS, AT_THE_END, IN_THEIR_TIME, violations
-from simulator.verdict.history import Change
-from simulator.verdict.lifecycle import all_replaced, one_new_node_each
-from simulator.verdict.queries import (
+from noderotation.simulator.verdict.case import Case, Check, OperatorMark
+from noderotation.simulator.verdict.checks import ALWAYS, AT_THE_END, IN_THEIR_TIME, violations
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.lifecycle import all_replaced, one_new_node_each
+from noderotation.simulator.verdict.queries import (
     POOL_LABEL,
     STATE,
     anchors,
@@ -22,7 +23,7 @@ from simulator.verdict.queries import (
     label,
     verified_claims,
 )
-from simulator.verdict.rotations import Rotation, rotations
+from noderotation.simulator.verdict.rotations import Rotation, rotations
 from tests.scenarios.interposer import Rule
 from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import policy, stamp

@@ -5,12 +5,12 @@ Owns the administrator's calls: straight on the store, in no time.
 
 from __future__ import annotations
 
-from simulator.cluster.errors import ApiError
-from simulator.cluster.store import kinds
-from simulator.cluster.store.deletion import BACKGROUND, FOREGROUND
-from simulator.cluster.store.patching import APPLY_PATCH, MERGE_PATCH
-from simulator.cluster.store.queryselectors import matcher_from
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.store import kinds
+from noderotation.simulator.cluster.store.deletion import BACKGROUND, FOREGROUND
+from noderotation.simulator.cluster.store.patching import APPLY_PATCH, MERGE_PATCH
+from noderotation.simulator.cluster.store.queryselectors import matcher_from
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.scenarios.stage import Object
 
 RESOURCES = {one.kind: one for one in kinds.SERVED}

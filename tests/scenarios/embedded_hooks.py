@@ -1,7 +1,7 @@
 """The hook server on the embedded cluster, and the proxy between it and the API server.
 
 Owns its lives: each has an API server of its own. Leaves the hook server itself to
-:mod:`simulator.hookserver`.
+:mod:`noderotation.simulator.hookserver`.
 """
 
 from __future__ import annotations
@@ -10,9 +10,9 @@ import secrets
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from simulator.cluster.embedded import EmbeddedCluster
-from simulator.cluster.httpapi import ApiServer
-from simulator.hookserver import HookServer
+from noderotation.simulator.cluster.embedded import EmbeddedCluster
+from noderotation.simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.hookserver import HookServer
 from tests.e2e.processes import free_ports
 from tests.scenarios.interposer import Interposer, Rule
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import timedelta
 
-from simulator.cluster.controller import Pace
-from simulator.cluster.karpenter.instancetypes import Catalogue, kwok_catalogue
-from simulator.cluster.scheduling.resources import amounts_of
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue, kwok_catalogue
+from noderotation.simulator.cluster.scheduling.resources import amounts_of
 
 PACE = Pace(
     launch=timedelta(seconds=1),

@@ -2,7 +2,7 @@
 
 Owns what a scenario may do on it: each has a cluster of its own, whose clock moves only while the
 scenario waits. The hook server is the true application, the calls between all parts are HTTP.
-Leaves the cluster itself to :mod:`simulator.cluster`.
+Leaves the cluster itself to :mod:`noderotation.simulator.cluster`.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ import yaml
 from click.testing import CliRunner
 
 from noderotation.commands.main import group
-from simulator.cluster.controller import Pace
-from simulator.cluster.embedded import EmbeddedCluster
-from simulator.recording import changes_of
-from simulator.verdict.history import Change
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.embedded import EmbeddedCluster
+from noderotation.simulator.recording import changes_of
+from noderotation.simulator.verdict.history import Change
 from tests.cluster.kubeconfigs import after_context
 from tests.scenarios.embedded_api import StoreApi
 from tests.scenarios.embedded_hooks import STARTING, TOKEN, EmbeddedHooks

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from simulator.verdict.history import Change, Moment, Object, replay
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.verdict.history import Change, Moment, Object, replay
+from noderotation.simulator.verdict.rotations import rotations
 
 TAINT_MANAGER = "DeletionByTaintManager"
 """The reason of the condition DisruptionTarget that it sets before it deletes."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 
-from simulator.cluster.controllers import kubelets, podstatus
-from simulator.verdict.queries import is_ready
+from noderotation.simulator.cluster.controllers import kubelets, podstatus
+from noderotation.simulator.verdict.queries import is_ready
 from tests.scenarios.manifests import NAMESPACE, READY_AFTER
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object

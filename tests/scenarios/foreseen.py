@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from forecast.model.plan import Plan, build_plan
-from forecast.model.simulated_node import Assumptions
-from forecast.snapshot import Snapshot
 from hooks import names
+from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.plan.plan import Plan, build_plan
+from noderotation.forecast.snapshot import Snapshot
 from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.stage import Stage
 from tests.scenarios.world import World

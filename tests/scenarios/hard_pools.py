@@ -7,7 +7,7 @@ from typing import Self
 
 from typing_extensions import override
 
-from forecast.model.simulated_node import Assumptions
+from noderotation.forecast.model.engine.simulated_node import Assumptions
 from tests.scenarios.foreseen import foresee, happened, planned
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import policy, stamp

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from hooks import names
-from simulator.cluster.controllers.kubelets import RUN_FOR
-from simulator.verdict.history import Change
+from noderotation.simulator.cluster.controllers.kubelets import RUN_FOR
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.manifests import job
 from tests.scenarios.stage import Object
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from simulator.verdict.history import Change
-from simulator.verdict.queries import label
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import label
 from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.stage import Object
 

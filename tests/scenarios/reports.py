@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.stage import Object
 
 OURS = "noderotation.io/hooks"

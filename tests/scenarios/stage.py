@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Protocol, TypeAlias
 
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.interposer import Rule, Sent
 
 Object: TypeAlias = dict[str, Any]

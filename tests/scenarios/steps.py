@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from simulator.verdict.history import Change
-from simulator.verdict.queries import (
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import (
     ANCHOR,
     POOL_LABEL,
     STATE,

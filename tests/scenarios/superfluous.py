@@ -13,9 +13,16 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Self
 
-from simulator.verdict.history import Change
-from simulator.verdict.queries import POOL_LABEL, STATE, annotation, is_leaving, label, node_of
-from simulator.verdict.rotations import Rotation, rotations
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import (
+    POOL_LABEL,
+    STATE,
+    annotation,
+    is_leaving,
+    label,
+    node_of,
+)
+from noderotation.simulator.verdict.rotations import Rotation, rotations
 
 BATCH = 2.0
 """Seconds from the placeholder's going to the last claim of a batch that was opened before, on a quick

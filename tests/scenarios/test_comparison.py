@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.accepted import UNTOLD, in_fixed_order
 from tests.scenarios.comparison import Compared, compare, differences, pools, timelines
 from tests.scenarios.registry import scenarios

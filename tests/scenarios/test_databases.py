@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from simulator.cluster.controller import Pace
-from simulator.cluster.objects import uid_of
-from simulator.verdict.queries import is_ready, node_of
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.objects import uid_of
+from noderotation.simulator.verdict.queries import is_ready, node_of
+from noderotation.simulator.verdict.rotations import rotations
 from tests.scenarios.databases import protect_primary, set_role
 from tests.scenarios.faults import fail_pod
 from tests.scenarios.foreseen import foresee, planned

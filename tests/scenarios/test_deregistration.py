@@ -9,11 +9,11 @@ from datetime import datetime
 import pytest
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.verdict.history import replay
-from simulator.verdict.queries import is_ready, label
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.verdict.history import replay
+from noderotation.simulator.verdict.queries import is_ready, label
+from noderotation.simulator.verdict.rotations import rotations
 from tests.scenarios.hard_pools import Pools, WithCommands
 from tests.scenarios.load_balancers import EXCLUDED, service, taken_out
 from tests.scenarios.manifests import NAMESPACE

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from typing_extensions import override
 
-from simulator.verdict.case import CORDON, OperatorMark
-from simulator.verdict.history import Change
+from noderotation.simulator.verdict.case import CORDON, OperatorMark
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.superfluous import BATCH

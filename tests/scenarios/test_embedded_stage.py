@@ -13,7 +13,7 @@ from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.holds import RunQueries
 from hooks.rotation.model.observation import Observation
 from hooks.sync.nodepool import NodePoolSync
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj
 from tests.scenarios.catalogue.pools import idles
 from tests.scenarios.driver import PLACEHOLDERS, RotationDriver, begin
 from tests.scenarios.embedded_hooks import STARTING

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import pytest
 
 from hooks.cluster import reader
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import name_of
-from simulator.verdict.queries import is_ready
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.queries import is_ready
 from tests.scenarios.apps import budget_over
 from tests.scenarios.hard_pools import Pools
 from tests.scenarios.manifests import NAMESPACE, ZONES, Shape, lodgers

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pytest
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.kubelets import STOP_AFTER
-from simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.kubelets import STOP_AFTER
+from noderotation.simulator.cluster.objects import name_of
 from tests.scenarios.foreseen import foresee, happened, planned
 from tests.scenarios.hard_pools import ASSUMED, Pools
 from tests.scenarios.manifests import NAMESPACE, ZONES, Shape, lodgers

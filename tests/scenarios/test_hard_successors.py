@@ -13,9 +13,9 @@ from click.testing import CliRunner
 
 from hooks import names
 from noderotation.commands.main import group
-from simulator.cluster.controller import Pace
-from simulator.cluster.karpenter.instancetypes import instance_type
-from simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.karpenter.instancetypes import instance_type
+from noderotation.simulator.cluster.objects import name_of
 from tests.scenarios.foreseen import KINDS
 from tests.scenarios.hard_pools import Pools
 from tests.scenarios.manifests import NAMESPACE, ZONES, Shape, lodgers

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import name_of
-from simulator.verdict.queries import is_ready
-from simulator.verdict.rotations import most_at_once, rotations
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.queries import is_ready
+from noderotation.simulator.verdict.rotations import most_at_once, rotations
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import policy
 from tests.scenarios.wishes import CPU

@@ -8,8 +8,8 @@ from datetime import timedelta
 import pytest
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.verdict.rotations import rotations
 from tests.scenarios.hard_pools import Pools
 from tests.scenarios.job_stream import outcome_of, stream
 from tests.scenarios.manifests import NAMESPACE, job

@@ -9,12 +9,12 @@ from datetime import datetime
 import pytest
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.images import MISSING_IMAGES, PULL_TIME
-from simulator.verdict.case import Case
-from simulator.verdict.checks import ALWAYS, AT_THE_END, violations
-from simulator.verdict.queries import is_ready
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES, PULL_TIME
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import ALWAYS, AT_THE_END, violations
+from noderotation.simulator.verdict.queries import is_ready
+from noderotation.simulator.verdict.rotations import rotations
 from tests.scenarios.hard_pools import Pools, WithCommands
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object

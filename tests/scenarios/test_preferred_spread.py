@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from hooks import names
-from simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controller import Pace
 from tests.scenarios.hard_pools import Pools
 from tests.scenarios.manifests import ZONES, Shape
 from tests.scenarios.policies import policy

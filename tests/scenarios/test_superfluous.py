@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import pytest
 
-from simulator.verdict.history import Change
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.rotations import rotations
 from tests.scenarios.superfluous import BATCH, Toll, superfluous, without_claims
 from tests.simulator.verdict.histories import (
     GOOD,

@@ -11,17 +11,17 @@ import pytest
 from typing_extensions import override
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.cluster.objects import name_of
-from simulator.verdict.case import Case
-from simulator.verdict.history import Change
-from simulator.verdict.queries import anchors, annotation, is_ready, record_in
-from simulator.verdict.rotations import most_at_once, rotations
-from simulator.verdict.shares import shares_are_kept
-from simulator.verdict.workloads import one_rotation_per_workload
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import anchors, annotation, is_ready, record_in
+from noderotation.simulator.verdict.rotations import most_at_once, rotations
+from noderotation.simulator.verdict.shares import shares_are_kept
+from noderotation.simulator.verdict.workloads import one_rotation_per_workload
 from tests.scenarios.apps import Apps
 from tests.scenarios.faults import fail_pod
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool

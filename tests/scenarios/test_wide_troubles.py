@@ -14,10 +14,10 @@ from hooks.rotation.health import controllers
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.kubelets import OOM_AFTER
-from simulator.cluster.objects import name_of
-from simulator.verdict.queries import STATE, annotation, is_leaving, label, node_of
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.queries import STATE, annotation, is_leaving, label, node_of
 from tests.scenarios import test_wide
 from tests.scenarios.apps import Apps
 from tests.scenarios.faults import fail_pod

@@ -8,12 +8,18 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.kubelets import DEAD, KUBELET
-from simulator.cluster.objects import name_of
-from simulator.verdict.history import replay
-from simulator.verdict.queries import has_condition, is_leaving, is_ready, label, node_of
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.kubelets import DEAD, KUBELET
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.history import replay
+from noderotation.simulator.verdict.queries import (
+    has_condition,
+    is_leaving,
+    is_ready,
+    label,
+    node_of,
+)
+from noderotation.simulator.verdict.rotations import rotations
 from tests.scenarios.apps import budget_over
 from tests.scenarios.faults import NEVER_READY, fail_pod, not_ready, set_drifted, set_image
 from tests.scenarios.hard_pools import Pools

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from simulator.cluster.objects import name_of
-from simulator.cluster.scheduling.placement import Snapshot, refusal
-from simulator.cluster.scheduling.snapshot import is_finished, node_name_of
-from simulator.verdict.case import Case
-from simulator.verdict.queries import SURGE_FOR, host_of, is_leaving, label, node_of
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.scheduling.placement import Snapshot, refusal
+from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.queries import SURGE_FOR, host_of, is_leaving, label, node_of
 from tests.scenarios.stage import Object
 
 

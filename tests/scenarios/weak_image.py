@@ -6,8 +6,8 @@ import json
 from functools import partial
 
 from hooks import names
-from simulator.cluster.objects import annotations_of, name_of
-from simulator.verdict.queries import anchors, has_condition, is_leaving, is_ready
+from noderotation.simulator.cluster.objects import annotations_of, name_of
+from noderotation.simulator.verdict.queries import anchors, has_condition, is_leaving, is_ready
 from tests.scenarios.apps import Apps, begin_apps
 from tests.scenarios.faults import PROBED_POD, annotate_new_nodes, fail_pod, set_image
 from tests.scenarios.manifests import Shape, node_class, node_pool

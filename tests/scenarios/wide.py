@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from simulator.verdict.history import Change, replay
-from simulator.verdict.queries import STATE, annotation, is_leaving, is_ready, label
+from noderotation.simulator.verdict.history import Change, replay
+from noderotation.simulator.verdict.queries import STATE, annotation, is_leaving, is_ready, label
 from tests.scenarios.apps import budget_over
 from tests.scenarios.manifests import lodgers
 from tests.scenarios.stage import Object

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
-from simulator.verdict.queries import (
+from noderotation.simulator.verdict.queries import (
     POOL_LABEL,
     SURGE_FOR,
     has_condition,

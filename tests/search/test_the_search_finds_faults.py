@@ -17,9 +17,11 @@ import pytest
 from hooks import names
 from hooks.cluster import apply
 from hooks.rotation import context, reconcile
-from hooks.rotation.checks import guards, hazards, pool_checks, pre_delete
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.lasting import LASTING
+from hooks.rotation.checks.may_move import hazards
+from hooks.rotation.checks.may_move.lasting import LASTING
+from hooks.rotation.checks.may_start import pool_checks
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_write import guards, pre_delete
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason

@@ -111,7 +111,7 @@ class Kubelet:
             ]
         else:
             command = [
-                *(sys.executable, "-m", "simulator.cluster.metacontroller"),
+                *(sys.executable, "-m", "noderotation.simulator.cluster.metacontroller"),
                 *(f"--server={plane.url}", f"--token-file={token_file}", f"--ca-file={plane.ca}"),
                 "--controller=node-rotation",
                 "--controller=rotation-policy",

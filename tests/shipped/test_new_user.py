@@ -12,7 +12,7 @@ import yaml
 from hooks.drain.consequences import PROBE_ANSWER
 from hooks.names import PROBE_POD
 from hooks.protocol.karpenter import parse_nodepool
-from simulator.verdict.queries import ANCHOR, annotation
+from noderotation.simulator.verdict.queries import ANCHOR, annotation
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.programs import aws_provider_source, source
 from tests.e2e.world import World

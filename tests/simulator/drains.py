@@ -13,25 +13,31 @@ from functools import partial
 from typing import Final, Self
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.embedded import EmbeddedCluster
-from simulator.cluster.httpapi import ApiServer
-from simulator.cluster.objects import Obj, annotations_of, is_terminating, labels_of, name_of
-from simulator.cluster.store.kinds import (
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.embedded import EmbeddedCluster
+from noderotation.simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.objects import (
+    Obj,
+    annotations_of,
+    is_terminating,
+    labels_of,
+    name_of,
+)
+from noderotation.simulator.cluster.store.kinds import (
     DEPLOYMENTS,
     EVENTS,
     NODES,
     PODS,
     SERVED,
 )
-from simulator.demo.installation import SERVICE, installation
-from simulator.hookserver import EvictionServer, HookServer
-from simulator.recording import changes_of
-from simulator.verdict.case import Case
-from simulator.verdict.checks import violations
-from simulator.verdict.rollouts import one_rollout_each, tracking_ends
-from simulator.verdict.singletons import ready_endpoint_remains, ready_pod_remains
+from noderotation.simulator.demo.installation import SERVICE, installation
+from noderotation.simulator.hookserver import EvictionServer, HookServer
+from noderotation.simulator.recording import changes_of
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import violations
+from noderotation.simulator.verdict.rollouts import one_rollout_each, tracking_ends
+from noderotation.simulator.verdict.singletons import ready_endpoint_remains, ready_pod_remains
 from tests.e2e.processes import free_ports
 from tests.simulator.cluster.controllers.worlds import workload
 from tests.simulator.cluster.httpapi.client import MERGE_PATCH, Client

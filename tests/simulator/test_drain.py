@@ -8,10 +8,10 @@ from random import Random
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.kubelets import DEAD, KUBELET
-from simulator.cluster.objects import name_of
-from simulator.cluster.store.kinds import DEPLOYMENTS
-from simulator.verdict.queries import is_leaving, is_ready
+from noderotation.simulator.cluster.controllers.kubelets import DEAD, KUBELET
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.store.kinds import DEPLOYMENTS
+from noderotation.simulator.verdict.queries import is_leaving, is_ready
 from tests.simulator.drains import NEW, OLD, SHOP, SPARE, TILL, Shop
 
 DENIED, DONE = 429, 201

@@ -12,12 +12,12 @@ import pytest
 import requests
 
 from hooks import names
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.httpapi import ApiServer
-from simulator.cluster.store import kinds
-from simulator.cluster.store.store import ObjectStore
-from simulator.hookserver import EvictionServer, HookServer
-from simulator.wsgiserver import WsgiServer
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.store import kinds
+from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.hookserver import EvictionServer, HookServer
+from noderotation.simulator.wsgiserver import WsgiServer
 from tests.e2e.processes import free_ports
 from tests.scenarios.interposer import Interposer, Rule
 from tests.support.scene import idle

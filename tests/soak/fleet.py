@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from random import Random
 
-from simulator.cluster.karpenter.instancetypes import (
+from noderotation.simulator.cluster.karpenter.instancetypes import (
     Catalogue,
     InstanceType,
     Offering,

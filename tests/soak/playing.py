@@ -9,10 +9,10 @@ from datetime import timedelta
 from random import Random
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.objects import name_of
-from simulator.verdict.history import Change
-from simulator.verdict.queries import ANCHOR, annotation
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import ANCHOR, annotation
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.policies import policy

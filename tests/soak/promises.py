@@ -7,19 +7,22 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from math import inf
 
-from simulator.cluster.objects import uid_of
-from simulator.cluster.scheduling.snapshot import node_name_of
-from simulator.verdict.checks import complaints
-from simulator.verdict.history import Change, Object
-from simulator.verdict.lifecycle import marks_go_with_the_anchor, placeholder_leaves_with_the_delete
-from simulator.verdict.moves import (
+from noderotation.simulator.cluster.objects import uid_of
+from noderotation.simulator.cluster.scheduling.snapshot import node_name_of
+from noderotation.simulator.verdict.checks import complaints
+from noderotation.simulator.verdict.history import Change, Object
+from noderotation.simulator.verdict.lifecycle import (
+    marks_go_with_the_anchor,
+    placeholder_leaves_with_the_delete,
+)
+from noderotation.simulator.verdict.moves import (
     kept_after_a_return,
     moved_with_care,
     replaced_before_the_delete,
     successor_before_the_move,
 )
-from simulator.verdict.recovery import Workload, workload_of
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.verdict.recovery import Workload, workload_of
+from noderotation.simulator.verdict.rotations import rotations
 from tests.scenarios.reports import about, is_report
 from tests.scenarios.usable import is_work
 from tests.soak.playing import PACE, Played

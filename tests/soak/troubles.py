@@ -13,15 +13,15 @@ from typing import ClassVar, NamedTuple
 
 from typing_extensions import override
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.leveltriggered import LevelTriggeredController
-from simulator.cluster.karpenter.provider import drop_taint
-from simulator.cluster.objects import name_of
-from simulator.cluster.scheduling.snapshot import node_name_of
-from simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
-from simulator.verdict.queries import POOL_LABEL, STATE, SURGE_FOR, annotation, label
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
+from noderotation.simulator.cluster.karpenter.provider import drop_taint
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.scheduling.snapshot import node_name_of
+from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
+from noderotation.simulator.verdict.queries import POOL_LABEL, STATE, SURGE_FOR, annotation, label
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.policies import stamp
 from tests.scenarios.wishes import CPU, FAMILY, LICENCE, ZONE

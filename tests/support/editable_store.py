@@ -13,13 +13,13 @@ from urllib.parse import unquote
 
 from typing_extensions import override
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.httpapi.targets import Paths, Target
-from simulator.cluster.objects import Obj, name_of, namespace_of
-from simulator.cluster.store.eventconversion import served_versions
-from simulator.cluster.store.kinds import SERVED
-from simulator.cluster.store.storage import Collection, Storage, StoreEvent
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.httpapi.targets import Paths, Target
+from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
+from noderotation.simulator.cluster.store.eventconversion import served_versions
+from noderotation.simulator.cluster.store.kinds import SERVED
+from noderotation.simulator.cluster.store.storage import Collection, Storage, StoreEvent
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 Objects: TypeAlias = dict[str, dict[str, Obj]]
 """The objects by the plural of their kind, and then by :func:`key_of`."""

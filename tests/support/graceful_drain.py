@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app
-from simulator.demo import installation
-from simulator.wsgiserver import WsgiServer
+from noderotation.simulator.demo import installation
+from noderotation.simulator.wsgiserver import WsgiServer
 from tests.soak.lanes.direct import DirectStage
 
 

@@ -12,8 +12,8 @@ from typing_extensions import override
 
 from hooks.cluster import transport
 from hooks.cluster.connection import Connection
-from simulator.cluster.httpapi.httpserver import Answer, Request
-from simulator.cluster.httpapi.server import ApiServer
+from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request
+from noderotation.simulator.cluster.httpapi.server import ApiServer
 
 UNUSED_POOL: Final = urllib3.PoolManager()
 

@@ -19,12 +19,12 @@ from hooks.cluster.connection import NO_QUERY, Connection
 from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.errors import AlreadyExists, ClusterError
 from hooks.cluster.verbs import ApiClient
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.controllers.eviction import evict
-from simulator.cluster.httpapi.server import ApiServer
-from simulator.cluster.httpapi.subresources import evictions
-from simulator.cluster.store.identity import copied
-from simulator.cluster.store.kinds import SERVED
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controllers.eviction import evict
+from noderotation.simulator.cluster.httpapi.server import ApiServer
+from noderotation.simulator.cluster.httpapi.subresources import evictions
+from noderotation.simulator.cluster.store.identity import copied
+from noderotation.simulator.cluster.store.kinds import SERVED
 from tests.support.editable_store import EditableStore, Objects, key_of, target_of
 from tests.support.in_process import UNUSED_POOL, connect_to, response_of
 

@@ -17,7 +17,7 @@ from typing import Any
 from typing_extensions import override
 
 from hooks import names
-from simulator.cluster.store.identity import copied
+from noderotation.simulator.cluster.store.identity import copied
 from tests.support.editable_store import Objects
 from tests.support.live import CLAIM, FIRST_REVISION, NODE, POD, POOL, Json, Live
 from tests.support.world import template

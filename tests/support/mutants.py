@@ -12,7 +12,7 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
-PACKAGES = ("hooks", "forecast", "noderotation", "simulator")
+PACKAGES = ("hooks", "noderotation")
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +26,7 @@ class Substitution:
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """One fault, and the check of :mod:`simulator.verdict` that has to complain of it.
+    """One fault, and the check of :mod:`noderotation.simulator.verdict` that has to complain of it.
 
     Some show only when the world is unkind: ``loses_the_successor``: the placeholder is removed
     between the two writes of the delete; ``takes_over``: the true software has begun the rotation;
@@ -51,7 +51,7 @@ MUTANTS = (
         "successor_first",
         (
             Substitution(
-                "hooks/rotation/checks/guards.py",
+                "hooks/rotation/checks/may_write/guards.py",
                 "def surge_ready(\n",
                 "def surge_ready(*_: object) -> Reason | None:\n"
                 "    return None\n\n\n"
@@ -180,7 +180,7 @@ MORE_MUTANTS = (
         "successor_first",
         (
             Substitution(
-                "hooks/rotation/checks/guards.py",
+                "hooks/rotation/checks/may_write/guards.py",
                 "return None if host.ready else Reason.HOST_NOT_READY",
                 "return None",
             ),
@@ -191,7 +191,7 @@ MORE_MUTANTS = (
         "successor_first",
         (
             Substitution(
-                "hooks/rotation/checks/guards.py",
+                "hooks/rotation/checks/may_write/guards.py",
                 "    if host.unschedulable:\n        return Reason.HOST_UNSCHEDULABLE\n",
                 "",
             ),
@@ -261,7 +261,7 @@ DRAIN_MUTANTS = (
         "ready_endpoint_remains",
         (
             Substitution(
-                "simulator/demo/installation.py",
+                "noderotation/simulator/demo/installation.py",
                 "        webhook(),\n",
                 "",
             ),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from forecast.recommended import RECOMMENDED_POLICY
+from noderotation.forecast.recommended import RECOMMENDED_POLICY
 from noderotation.output.suggest.manifest import manifest_of
 
 

@@ -16,8 +16,8 @@ from typing_extensions import override
 
 from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import AlreadyExists, TooManyRequests
-from simulator.cluster.errors import ApiError
-from simulator.cluster.store.identity import copied
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.store.identity import copied
 from tests.support.calls import settings_from
 from tests.support.editable_store import Objects
 from tests.support.live import FIRST_REVISION, POD, Json

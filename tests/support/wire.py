@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from hooks import names
-from simulator.cluster.store.kinds import SERVED
+from noderotation.simulator.cluster.store.kinds import SERVED
 from tests.support.faults import Trouble
 from tests.support.mergepatch import IS, merged
 

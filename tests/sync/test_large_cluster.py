@@ -28,7 +28,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.workloads import workloads_of
 from hooks.sync import deciding, nodepool
-from simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controller import Pace
 from tests.scenarios.apps import budget_over
 from tests.scenarios.hard_pools import Pools
 from tests.support.calls import Watched, live_of, settings_from

@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import hooks
 from hooks.protocol.nodepool_request import SyncRequest, parse_sync
-from hooks.rotation.checks.candidate import PoolSituation
+from hooks.rotation.checks.may_start.candidate import PoolSituation
 from hooks.rotation.model.observation import Observation, RotationSettings
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.writes import DeleteRotatedClaim
@@ -70,9 +70,7 @@ def test_everything_of_the_request_and_the_settings_is_there() -> None:
 
 def test_one_function_builds_all_observations_and_can_forget_no_field() -> None:
     root = Path(hooks.__file__).parents[1]
-    sources = [
-        p for each in ("hooks", "forecast", "noderotation") for p in (root / each).rglob("*.py")
-    ]
+    sources = [p for each in ("hooks", "noderotation") for p in (root / each).rglob("*.py")]
     builders = [p.name for p in sources for _ in re.findall(r"\bObservation\(", p.read_text())]
     assert builders == ["observation.py"]
     for value in (Observation, DeleteRotatedClaim, PoolSituation):

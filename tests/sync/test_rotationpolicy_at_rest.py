@@ -11,9 +11,9 @@ import yaml
 
 from hooks.customize.rotationpolicy import customize
 from hooks.sync.rotationpolicy import sync
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import World
 from tests.support.world import NOW, nodepool, policy

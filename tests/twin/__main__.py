@@ -14,7 +14,7 @@ from pathlib import Path
 import click
 import structlog
 
-from simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.objects import name_of
 from tests.support.known_failures import KnownFailure, unexpected
 from tests.twin.clusters import Group, Setup
 from tests.twin.drawing import draw_cluster, group_of, is_large

@@ -15,9 +15,15 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import partial
 
-from simulator.cluster.controllers.podstatus import is_crash_looping, restarts_of
-from simulator.cluster.objects import annotations_of, is_terminating, name_of, namespace_of, uid_of
-from simulator.cluster.store.store import StoreEvent
+from noderotation.simulator.cluster.controllers.podstatus import is_crash_looping, restarts_of
+from noderotation.simulator.cluster.objects import (
+    annotations_of,
+    is_terminating,
+    name_of,
+    namespace_of,
+    uid_of,
+)
+from noderotation.simulator.cluster.store.store import StoreEvent
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
 from tests.twin.clusters import DAY, MINUTE, Cluster

@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from functools import partial
 
-from simulator.cluster.controllers.images import listed
-from simulator.cluster.controllers.kubelets import READY_AFTER, RUN_FOR
-from simulator.cluster.controllers.podstatus import unready
-from simulator.cluster.objects import is_terminating, labels_of, name_of, namespace_of
-from simulator.cluster.store.kinds import PODS
-from simulator.cluster.store.store import StoreEvent
+from noderotation.simulator.cluster.controllers.images import listed
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, RUN_FOR
+from noderotation.simulator.cluster.controllers.podstatus import unready
+from noderotation.simulator.cluster.objects import is_terminating, labels_of, name_of, namespace_of
+from noderotation.simulator.cluster.store.kinds import PODS
+from noderotation.simulator.cluster.store.store import StoreEvent
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
 from tests.twin.administrator import Administrator, Fault

@@ -12,11 +12,11 @@ from datetime import timedelta
 from functools import partial
 from typing import NamedTuple, TypeVar
 
-from simulator.cluster.controllers.autoscalers import LOAD
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
-from simulator.cluster.controllers.podstatus import is_pull_failing
-from simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
+from noderotation.simulator.cluster.controllers.autoscalers import LOAD
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing
+from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
 from tests.scenarios.load_balancers import service
 from tests.scenarios.stage import Object
 from tests.twin.administrator import Fault

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from simulator.cluster.controllers.conditions import is_true
-from simulator.cluster.objects import Obj, labels_of, name_of, namespace_of, uid_of
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.objects import Obj, labels_of, name_of, namespace_of, uid_of
 from tests.twin.clusters import MINUTE
 from tests.twin.timeline import Drain, Move, Timeline, is_serving, node_of
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 
-from simulator.cluster.controllers.conditions import is_true
-from simulator.cluster.controllers.images import MISSING_IMAGES, listed
-from simulator.cluster.durations import timedelta_of
-from simulator.cluster.objects import Obj, is_terminating, name_of
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES, listed
+from noderotation.simulator.cluster.durations import timedelta_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of
 from tests.twin.clusters import HOUR
 from tests.twin.standstill import outdated_since, uncalled_pages
 from tests.twin.timeline import Timeline, is_work, node_of

@@ -7,11 +7,15 @@ from datetime import timedelta
 from functools import partial
 
 from hooks.names import FREEZE
-from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
-from simulator.cluster.controllers.podstatus import unready
-from simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
-from simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
+from noderotation.simulator.cluster.controllers.kubelets import (
+    OOM_AFTER,
+    READY_AFTER,
+    REJECTED_IMAGES,
+)
+from noderotation.simulator.cluster.controllers.podstatus import unready
+from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
+from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 from tests.twin.apps import REGISTRY, Action, App, annotated

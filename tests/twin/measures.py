@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from typing_extensions import override
 
-from simulator.cluster.objects import Obj, is_terminating, namespace_of, uid_of
-from simulator.cluster.store.storage import StoreEvent
+from noderotation.simulator.cluster.objects import Obj, is_terminating, namespace_of, uid_of
+from noderotation.simulator.cluster.store.storage import StoreEvent
 from tests.twin.clusters import DAY, HOUR, Period
 from tests.twin.timeline import NEEDS, Availability, Cause, Drain, Timeline
 

@@ -7,11 +7,11 @@ from datetime import datetime, timedelta
 from itertools import product
 
 from hooks.names import RETURNS
-from simulator.cluster.controllers.images import MISSING_IMAGES, listed
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.podstatus import is_pull_failing
-from simulator.cluster.durations import timedelta_of
-from simulator.cluster.objects import Obj, annotations_of, name_of, namespace_of
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES, listed
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing
+from noderotation.simulator.cluster.durations import timedelta_of
+from noderotation.simulator.cluster.objects import Obj, annotations_of, name_of, namespace_of
 from tests.twin.clusters import HOUR, Period
 from tests.twin.measures import Outage, long_outages
 from tests.twin.timeline import (

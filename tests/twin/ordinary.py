@@ -8,8 +8,8 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from functools import partial
 
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.podstatus import oom_killed, restarted, unready
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import oom_killed, restarted, unready
 from tests.scenarios.stage import Object
 from tests.twin import catalogue
 from tests.twin.apps import SMALL, App

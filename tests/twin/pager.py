@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from simulator.cluster.durations import timedelta_of
+from noderotation.simulator.cluster.durations import timedelta_of
 from tests.monitoring_files import ALERTS, RECORDS
 from tests.twin.timeline import Page
 

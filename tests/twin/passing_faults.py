@@ -6,8 +6,8 @@ from collections.abc import Callable
 from datetime import timedelta
 
 from hooks.names import FREEZE
-from simulator.cluster.controllers.images import MISSING_IMAGES, UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES, UNREACHABLE_REGISTRIES
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from tests.scenarios.policies import stamp
 from tests.twin.apps import REGISTRY, Action, App, annotated, image_of
 

@@ -19,13 +19,13 @@ from hooks.protocol.policy import parse_policy
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.disruption.consolidation_pause import consolidation_pause
 from hooks.rotation.model.policy import Policy
-from simulator.cluster.controller import Pace
-from simulator.cluster.durations import timedelta_of
-from simulator.cluster.karpenter.disruption.loops import END_LOOPS
-from simulator.cluster.objects import annotations_of, is_terminating
-from simulator.cluster.store.store import StoreEvent
-from simulator.demo import installation
-from simulator.verdict.queries import REPAIR, record_in
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.durations import timedelta_of
+from noderotation.simulator.cluster.karpenter.disruption.loops import END_LOOPS
+from noderotation.simulator.cluster.objects import annotations_of, is_terminating
+from noderotation.simulator.cluster.store.store import StoreEvent
+from noderotation.simulator.demo import installation
+from noderotation.simulator.verdict.queries import REPAIR, record_in
 from tests.scenarios.manifests import Shape, node_class, node_pool
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object

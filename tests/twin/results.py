@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
-from simulator.cluster.scheduling.resources import amounts_of
+from noderotation.simulator.cluster.scheduling.resources import amounts_of
 from tests.twin.clusters import Group, Setup
 from tests.twin.drawing import group_of
 from tests.twin.finishing_rules import hours_to_patch_movable_nodes, unfinished_business

@@ -10,7 +10,7 @@ from itertools import groupby, islice
 from math import ceil, inf
 from operator import attrgetter
 
-from simulator.cluster.objects import (
+from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
     controller_ref,
@@ -18,8 +18,8 @@ from simulator.cluster.objects import (
     namespace_of,
     uid_of,
 )
-from simulator.cluster.scheduling.resources import amounts_of, requests_of
-from simulator.cluster.store.storage import StoreEvent
+from noderotation.simulator.cluster.scheduling.resources import amounts_of, requests_of
+from noderotation.simulator.cluster.store.storage import StoreEvent
 from tests.twin.clusters import DAY, HOUR
 from tests.twin.measures import outages
 from tests.twin.timeline import (

@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 
 from hooks.names import PLACEHOLDER_PREFIX
-from simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.objects import name_of
 from tests.twin import catalogue, incidents
 from tests.twin.apps import App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Group, Setup

@@ -7,9 +7,9 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import is_terminating
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import is_terminating
 from tests.scenarios.stage import Object
 from tests.twin import catalogue, incidents
 from tests.twin.apps import SMALL, App, image_of

@@ -13,9 +13,9 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.podstatus import ready, unready
-from simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import ready, unready
+from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.scenarios.stage import Object, Ran
 from tests.twin import catalogue, incidents
 from tests.twin.apps import App

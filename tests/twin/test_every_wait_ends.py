@@ -14,8 +14,8 @@ from random import Random
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.conditions import is_true
-from simulator.cluster.objects import annotations_of, name_of
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.objects import annotations_of, name_of
 from tests.rotation.move.nights import at_the_end, leftovers, service
 from tests.support.sizes import sized
 from tests.twin import incidents

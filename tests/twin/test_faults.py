@@ -12,8 +12,8 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.scenarios.stage import Object
 from tests.support.known_failures import assert_no_problems
 from tests.twin import catalogue, incidents

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from hooks.names import HOLD
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
-from simulator.cluster.objects import annotations_of
+from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
+from noderotation.simulator.cluster.objects import annotations_of
 from tests.notify.alerts import OPENS, cluster_of, night_with_alert, night_with_answers
 from tests.twin import catalogue, incidents
 from tests.twin.apps import SMALL, App

@@ -10,10 +10,10 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import DEAD, KUBELET, READY_AFTER
-from simulator.cluster.controllers.podstatus import restarts_of, unready
-from simulator.cluster.objects import name_of, namespace_of
-from simulator.cluster.store.identity import stamp
+from noderotation.simulator.cluster.controllers.kubelets import DEAD, KUBELET, READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import restarts_of, unready
+from noderotation.simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.store.identity import stamp
 from tests.scenarios.stage import Object
 from tests.twin import catalogue, incidents
 from tests.twin.apps import App

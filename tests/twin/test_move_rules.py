@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from tests.twin import catalogue, incidents
 from tests.twin.apps import App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Setup

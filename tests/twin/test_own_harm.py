@@ -10,7 +10,7 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.objects import name_of
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import App
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival

@@ -12,7 +12,7 @@ from math import isinf
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import STOP_AFTER
+from noderotation.simulator.cluster.controllers.kubelets import STOP_AFTER
 from tests.support.known_failures import assert_no_problems
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import SMALL, App

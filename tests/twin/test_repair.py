@@ -14,10 +14,10 @@ from typing import Any
 import pytest
 
 from hooks.names import FREEZE, ROTATION_STARTED
-from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.podstatus import oom_killed, unready
-from simulator.cluster.objects import Obj, annotations_of, name_of, namespace_of
+from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import oom_killed, unready
+from noderotation.simulator.cluster.objects import Obj, annotations_of, name_of, namespace_of
 from tests.scenarios.policies import stamp
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import LARGE, REGISTRY, SMALL, App, annotated

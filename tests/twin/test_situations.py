@@ -10,9 +10,9 @@ from collections.abc import Callable
 
 import pytest
 
-from simulator.cluster.karpenter import names as karpenter
-from simulator.cluster.karpenter.nodepool import template
-from simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.karpenter import names as karpenter
+from noderotation.simulator.cluster.karpenter.nodepool import template
+from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.scenarios.stage import Object
 from tests.twin import catalogue, incidents
 from tests.twin.apps import SMALL, App

@@ -10,8 +10,8 @@ from datetime import timedelta
 
 import pytest
 
-from simulator.cluster.controllers.conditions import is_true
-from simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.twin import catalogue, incidents
 from tests.twin.apps import LARGE, SMALL, App
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Period

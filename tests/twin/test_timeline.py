@@ -7,9 +7,9 @@ import json
 import pytest
 
 from hooks.names import MOVE, STATE
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import NODECLAIMS, PODS
-from simulator.cluster.store.storage import StoreEvent
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import NODECLAIMS, PODS
+from noderotation.simulator.cluster.store.storage import StoreEvent
 from tests.twin.clusters import MONDAY, Cluster
 from tests.twin.timeline import Timeline
 

@@ -17,10 +17,14 @@ from typing import NamedTuple
 from typing_extensions import override
 
 from hooks.names import MOVE, STATE
-from simulator.cluster.controllers.conditions import condition_of, is_true
-from simulator.cluster.controllers.images import listed
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
-from simulator.cluster.objects import (
+from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
+from noderotation.simulator.cluster.controllers.images import listed
+from noderotation.simulator.cluster.controllers.kubelets import (
+    OOM_AFTER,
+    READY_AFTER,
+    REJECTED_IMAGES,
+)
+from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
     controller_ref,
@@ -30,8 +34,8 @@ from simulator.cluster.objects import (
     namespace_of,
     uid_of,
 )
-from simulator.cluster.store.storage import StoreEvent
-from simulator.verdict.queries import anchors
+from noderotation.simulator.cluster.store.storage import StoreEvent
+from noderotation.simulator.verdict.queries import anchors
 from tests.twin.clusters import POOL, Cluster
 
 NEEDS = "example.com/needs"

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from forecast.recommended import CHART_VALUES, recommended_policy
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.max_age import recommended_reserve
 from hooks.rotation.policy.windows import Windows, window_figures
+from noderotation.forecast.recommended import CHART_VALUES, recommended_policy
 from noderotation.output.suggest.manifest import manifest_of
 from tests.support.recommended import settings_of
 from tests.twin.clusters import DAY, MONDAY, POOL, Cluster, go

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from simulator.cluster.controllers.conditions import condition_of, is_true
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import (
+from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
     is_terminating,
@@ -15,10 +15,10 @@ from simulator.cluster.objects import (
     name_of,
     namespace_of,
 )
-from simulator.verdict.history import Change
-from simulator.verdict.launches import excessive_launches
-from simulator.verdict.repairs import fails_because_of
-from simulator.verdict.windows import is_requested_now
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.launches import excessive_launches
+from noderotation.simulator.verdict.repairs import fails_because_of
+from noderotation.simulator.verdict.windows import is_requested_now
 from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
 from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.twin.move_rules import (

@@ -1,1 +1,1 @@
-"""The checks that decide whether a rotation may start, and whether a NodeClaim may be deleted."""
+"""Answers three questions: may this Pod move, may a rotation start, and may this write be sent."""

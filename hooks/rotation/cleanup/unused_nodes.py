@@ -9,8 +9,8 @@ from dataclasses import replace
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.pre_delete import created_during_attempt
-from hooks.rotation.checks.pre_pull import fatal_pull
+from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
+from hooks.rotation.checks.may_write.pre_pull import fatal_pull
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool

@@ -1,6 +1,6 @@
 """Defines the writes to the API server that a NodePool sync can request.
 
-Each class describes one write and its preconditions. :mod:`hooks.rotation.checks.guards` checks the
+Each class describes one write and its preconditions. :mod:`hooks.rotation.checks.may_write.guards` checks the
 preconditions, and :mod:`hooks.cluster.apply` sends the writes. If a precondition fails, the sync sends no
 further writes, unless the write was a :class:`DeleteUnusedClaim`.
 """

@@ -17,7 +17,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.rounds import pods_of_later_rounds
+from hooks.rotation.checks.may_move.rounds import pods_of_later_rounds
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.durations import elapsed, format_timestamp, parse_duration
 from hooks.rotation.model.lane import Lane, Mode

@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from hooks import names
-from hooks.rotation.checks.drain_blockers import pods_to_drain
+from hooks.rotation.checks.may_move.drain_blockers import pods_to_drain
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped, format_go_duration

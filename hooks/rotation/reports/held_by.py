@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from hooks.rotation.checks.candidate import PoolSituation
-from hooks.rotation.checks.start import POOL_CHECKS
+from hooks.rotation.checks.may_start.candidate import PoolSituation
+from hooks.rotation.checks.may_start.start import POOL_CHECKS
 from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import DEFAULT_POLICY, InvalidPolicy, Policy

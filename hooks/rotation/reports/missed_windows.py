@@ -12,9 +12,9 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks import start
-from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.node_checks import claim_is_ready, new_revision_has_soaked
+from hooks.rotation.checks.may_start import start
+from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.may_start.node_checks import claim_is_ready, new_revision_has_soaked
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, SHORT_RESYNC_DELAY, Upkeep

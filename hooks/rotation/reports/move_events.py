@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.released_pods import released_dead_pods
+from hooks.rotation.checks.may_move.released_pods import released_dead_pods
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import MoveRefusals, MoveState

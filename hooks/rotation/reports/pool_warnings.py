@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from hooks.rotation.checks.capacity_checks import STATIC_POOL_MESSAGE
+from hooks.rotation.checks.may_start.capacity_checks import STATIC_POOL_MESSAGE
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.decision import Decision

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.drain_blockers import join_for_event
+from hooks.rotation.checks.may_move.drain_blockers import join_for_event
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.durations import elapsed, format_go_duration
 from hooks.rotation.model.images import PrePull, PullProblem, PullRecord, PullStatus

@@ -13,7 +13,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from hooks.rotation.checks.pool_checks import CLUSTER_SUSPENDED
+from hooks.rotation.checks.may_start.pool_checks import CLUSTER_SUSPENDED
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool

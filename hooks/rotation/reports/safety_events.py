@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.hazards import Hazard
+from hooks.rotation.checks.may_move.hazards import Hazard
 from hooks.rotation.context import View
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool

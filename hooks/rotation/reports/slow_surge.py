@@ -12,7 +12,7 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.new_nodes import explain_new_node
+from hooks.rotation.checks.may_write.new_nodes import explain_new_node
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp

@@ -13,7 +13,7 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import Final
 
-from hooks.rotation.checks.successor_pools import successor_pool_findings
+from hooks.rotation.checks.may_start.successor_pools import successor_pool_findings
 from hooks.rotation.disruption.protection import protection_findings
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.lane import Lane

@@ -1,8 +1,8 @@
 """Reports a drain that takes too long or can never finish, with the blocking Pods and Karpenter's progress.
 
 This module reads the Pods, the PodDisruptionBudgets and the NodeClaim from the API server. A read that
-gets no response does not fail the sync. :mod:`hooks.rotation.checks.drain_blockers` decides which Pods
-are blocking.
+gets no response does not fail the sync. :mod:`hooks.rotation.checks.may_move.drain_blockers` decides which
+Pods are blocking.
 """
 
 from __future__ import annotations
@@ -11,15 +11,15 @@ from collections.abc import Callable, Sequence
 from datetime import datetime
 from typing import Final, TypeVar
 
-from hooks.rotation.checks.budgets import read_budgets
-from hooks.rotation.checks.drain_blockers import (
+from hooks.rotation.checks.may_move.budgets import read_budgets
+from hooks.rotation.checks.may_move.drain_blockers import (
     MAX_PODS_NAMED,
     blocker_after_drain,
     describe_unevictable_pods,
     join_for_event,
 )
-from hooks.rotation.checks.drain_blockers import describe_blocking_pods as blocking
-from hooks.rotation.checks.drain_blockers import termination_progress as progress_of
+from hooks.rotation.checks.may_move.drain_blockers import describe_blocking_pods as blocking
+from hooks.rotation.checks.may_move.drain_blockers import termination_progress as progress_of
 from hooks.rotation.context import Rotation
 from hooks.rotation.health.controllers import read_health, ready_pods_to_move, workloads_of_pods
 from hooks.rotation.health.recovery import quote_cause

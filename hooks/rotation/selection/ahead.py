@@ -7,10 +7,10 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.hazards import HAZARD_REASONS
-from hooks.rotation.checks.node_checks import claim_is_due
-from hooks.rotation.checks.start import CLAIM_CHECKS, claim_blocker
+from hooks.rotation.checks.may_move.hazards import HAZARD_REASONS
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.node_checks import claim_is_due
+from hooks.rotation.checks.may_start.start import CLAIM_CHECKS, claim_blocker
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim

@@ -7,8 +7,8 @@ from datetime import datetime
 from functools import partial
 from typing import NamedTuple, TypeAlias
 
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.start import claim_blocker
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.start import claim_blocker
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, add_clamped
 from hooks.rotation.model.nodes import Claim

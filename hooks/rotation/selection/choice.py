@@ -10,8 +10,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, NamedTuple, TypeAlias
 
-from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.checks.retries import has_failed_before
+from hooks.rotation.checks.may_start.candidate import Candidate
+from hooks.rotation.checks.may_start.retries import has_failed_before
 from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move
 from hooks.rotation.health.drift import is_newer_than_drift
 from hooks.rotation.model.blockers import StartBlocker

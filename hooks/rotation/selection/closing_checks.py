@@ -7,8 +7,8 @@ from datetime import timedelta
 from typing import Final
 
 from hooks.lazy import lazy
-from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.closing import check_node
+from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.may_start.closing import check_node
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hooks.lazy import lazy
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.drain_blockers import describe_held_pods
-from hooks.rotation.checks.released_pods import released_pods
+from hooks.rotation.checks.may_move.drain_blockers import describe_held_pods
+from hooks.rotation.checks.may_move.released_pods import released_pods
+from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError

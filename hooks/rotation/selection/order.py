@@ -12,7 +12,7 @@ from datetime import timedelta
 from itertools import accumulate, islice
 from typing import Final
 
-from hooks.rotation.checks.candidate import Candidate, Situation
+from hooks.rotation.checks.may_start.candidate import Candidate, Situation
 from hooks.rotation.health.drift import is_newer_than_drift
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import ZERO

@@ -12,9 +12,9 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import TypeAlias
 
-from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.retries import has_failed_before
-from hooks.rotation.checks.start import (
+from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.may_start.retries import has_failed_before
+from hooks.rotation.checks.may_start.start import (
     HEALTH_CHECKS,
     NODE_CHECKS,
     WORKLOAD_CHECKS,

@@ -15,8 +15,8 @@ from typing import Final
 from typing_extensions import override
 
 from hooks.lazy import lazy
-from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.drift_soak import read_soak_starts
+from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.may_start.drift_soak import read_soak_starts
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.model.nodes import Claim

@@ -7,10 +7,10 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.lazy import lazy
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.node_checks import claim_is_idle, claim_is_ready
-from hooks.rotation.checks.pool_checks import cooldown_is_over, failure_pause_is_over
-from hooks.rotation.checks.retries import node_may_be_tried_again
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.node_checks import claim_is_idle, claim_is_ready
+from hooks.rotation.checks.may_start.pool_checks import cooldown_is_over, failure_pause_is_over
+from hooks.rotation.checks.may_start.retries import node_may_be_tried_again
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.lane import Lane, working_lanes

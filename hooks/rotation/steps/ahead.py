@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hooks import names
-from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.checks.may_start.candidate import Candidate
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.policy.ahead import Ahead
 from hooks.rotation.policy.due import rotates_for_drift

@@ -11,9 +11,9 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.drain_blockers import pods_to_drain
-from hooks.rotation.checks.node_checks import claim_is_due
+from hooks.rotation.checks.may_move.drain_blockers import pods_to_drain
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.node_checks import claim_is_due
 from hooks.rotation.context import Rotation
 from hooks.rotation.health.evidence import lags_during_drain
 from hooks.rotation.health.recovery import missing_pods

@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.deregistration import (
+from hooks.rotation.checks.may_write.deregistration import (
     Deregistration,
     is_only_target_in_pool,
     may_leave_at_once,

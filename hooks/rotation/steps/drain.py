@@ -11,9 +11,14 @@ from datetime import timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.daemons import daemon_hazard
-from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance, job_hazards
-from hooks.rotation.checks.simultaneous_drains import end_of_head_start
+from hooks.rotation.checks.may_move.hazards import (
+    blocking_hazard,
+    find_hazards,
+    is_last_chance,
+    job_hazards,
+)
+from hooks.rotation.checks.may_start.simultaneous_drains import end_of_head_start
+from hooks.rotation.checks.may_write.daemons import daemon_hazard
 from hooks.rotation.context import GovernedRotation, Rotation
 from hooks.rotation.model.decision import (
     SHORT_RESYNC_DELAY,

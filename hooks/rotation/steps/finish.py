@@ -9,7 +9,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.pre_delete import created_during_attempt
+from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
 from hooks.rotation.cleanup.unused_nodes import unused_node_deletions
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step

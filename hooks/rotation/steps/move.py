@@ -12,9 +12,9 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.hazards import health_unknown
-from hooks.rotation.checks.rounds import pods_of_later_rounds
-from hooks.rotation.checks.simultaneous_drains import end_of_head_start
+from hooks.rotation.checks.may_move.hazards import health_unknown
+from hooks.rotation.checks.may_move.rounds import pods_of_later_rounds
+from hooks.rotation.checks.may_start.simultaneous_drains import end_of_head_start
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY, Decision, LogLine, Step
 from hooks.rotation.model.durations import add_clamped, format_timestamp

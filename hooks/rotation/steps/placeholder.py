@@ -15,10 +15,10 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.guards import create_guard
-from hooks.rotation.checks.new_nodes import is_node_launched_for
-from hooks.rotation.checks.pre_delete import created_during_attempt
-from hooks.rotation.checks.rounds import pods_for_successor
+from hooks.rotation.checks.may_move.rounds import pods_for_successor
+from hooks.rotation.checks.may_write.guards import create_guard
+from hooks.rotation.checks.may_write.new_nodes import is_node_launched_for
+from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
 from hooks.rotation.model.durations import NEVER, add_clamped

@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.pre_pull import current_pull, is_pull_over, missing_images
+from hooks.rotation.checks.may_write.pre_pull import current_pull, is_pull_over, missing_images
 from hooks.rotation.context import GovernedRotation, kept_pre_pull_pod
 from hooks.rotation.model.decision import Manifest
 from hooks.rotation.model.durations import add_clamped

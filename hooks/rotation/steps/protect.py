@@ -9,8 +9,8 @@ This module also checks whether the Node that runs the placeholder Pod can repla
 from __future__ import annotations
 
 from hooks import names
-from hooks.rotation.checks.guards import is_being_removed
-from hooks.rotation.checks.pre_delete import (
+from hooks.rotation.checks.may_write.guards import is_being_removed
+from hooks.rotation.checks.may_write.pre_delete import (
     created_during_attempt,
     is_successor_due,
     successors_timetable,

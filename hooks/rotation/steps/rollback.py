@@ -8,9 +8,9 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.failover import FAILOVER_ADVICE, describe_missing_failovers
-from hooks.rotation.checks.new_nodes import advise_more_time, explain_new_node
-from hooks.rotation.checks.pre_delete import Objection, find_reason_to_wait
+from hooks.rotation.checks.may_move.failover import FAILOVER_ADVICE, describe_missing_failovers
+from hooks.rotation.checks.may_write.new_nodes import advise_more_time, explain_new_node
+from hooks.rotation.checks.may_write.pre_delete import Objection, find_reason_to_wait
 from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_node_deletions
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.blockers import StartBlocker

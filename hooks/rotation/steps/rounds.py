@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.new_nodes import is_node_launched_for
-from hooks.rotation.checks.rounds import forbids_old_instance_type, next_divisor
+from hooks.rotation.checks.may_move.rounds import forbids_old_instance_type, next_divisor
+from hooks.rotation.checks.may_write.new_nodes import is_node_launched_for
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, Step
 from hooks.rotation.model.durations import add_clamped, format_timestamp

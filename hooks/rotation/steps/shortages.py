@@ -6,8 +6,8 @@ from datetime import timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.checks.lasting import LASTING_AGE
+from hooks.rotation.checks.may_move.lasting import LASTING_AGE
+from hooks.rotation.checks.may_start.candidate import Candidate
 from hooks.rotation.health.shortages import shortages_on
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.records import Shortages

@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.new_nodes import has_launched_node
+from hooks.rotation.checks.may_write.new_nodes import has_launched_node
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.pods import Pod

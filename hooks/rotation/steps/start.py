@@ -8,12 +8,15 @@ from functools import partial
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.checks.failover import primaries_on
-from hooks.rotation.checks.replacements import replacement_blocker
-from hooks.rotation.checks.simultaneous_starts import turn_blocker
-from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
-from hooks.rotation.checks.workload_checks import shares_still_have_room, workloads_to_start_with
+from hooks.rotation.checks.may_move.failover import primaries_on
+from hooks.rotation.checks.may_start.candidate import Candidate
+from hooks.rotation.checks.may_start.replacements import replacement_blocker
+from hooks.rotation.checks.may_start.simultaneous_starts import turn_blocker
+from hooks.rotation.checks.may_start.start import CAPACITY_CHECKS, candidate_blocker
+from hooks.rotation.checks.may_start.workload_checks import (
+    shares_still_have_room,
+    workloads_to_start_with,
+)
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.codes import Code, Finding

@@ -9,8 +9,8 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks import names
-from hooks.rotation.checks.canary import plan_verification
-from hooks.rotation.checks.pre_delete import read_claim_of_node
+from hooks.rotation.checks.may_start.canary import plan_verification
+from hooks.rotation.checks.may_write.pre_delete import read_claim_of_node
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import (
     POLL_DELAY,

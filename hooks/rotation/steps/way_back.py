@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from hooks.rotation.checks.closing import can_spare_node
+from hooks.rotation.checks.may_start.closing import can_spare_node
 from hooks.rotation.context import Governed, GovernedRotation
 from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.blame import Witness, blame

@@ -19,9 +19,9 @@ from typing import Final
 
 from hooks import names
 from hooks.lazy import lazy
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.closing import AT_LIMITS, pool_obstacle
-from hooks.rotation.checks.hazards import JOB_REASONS
+from hooks.rotation.checks.may_move.hazards import JOB_REASONS
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.closing import AT_LIMITS, pool_obstacle
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.closing import ClosingCheck

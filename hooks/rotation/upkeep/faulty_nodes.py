@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
-from hooks.rotation.checks.closing import can_spare_node
+from hooks.rotation.checks.may_start.closing import can_spare_node
 from hooks.rotation.context import Governed, View
 from hooks.rotation.health.evidence import new_claims
 from hooks.rotation.health.recovery import judge_moved_pods

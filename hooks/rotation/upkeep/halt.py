@@ -12,7 +12,7 @@ from enum import StrEnum
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.guards import is_out_of_service
+from hooks.rotation.checks.may_write.guards import is_out_of_service
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.drift import next_node_differs

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 
-from forecast.report import Report
-from forecast.wording import counted
 from hooks.rotation.model.records import Workload
+from noderotation.forecast.report import Report
+from noderotation.forecast.wording import counted
 from noderotation.output.answers import parts
 from noderotation.output.harms import Harm, harms_of_workload, seriousness
 from noderotation.output.layout import GAP, Block, Items

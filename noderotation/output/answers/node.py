@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from forecast import drift_outlook
-from forecast.model import causes
-from forecast.model.draining import describe_drains
-from forecast.model.failed_nodes import FailureKind
-from forecast.model.obstacles import DRAIN_FORCED
-from forecast.model.overdue import overdue_nodes
-from forecast.model.policy_changes import SHORT_OF_TIME
-from forecast.model.simulated_node import Cause, SimulatedNode
-from forecast.report import Report
-from forecast.selection import Selection
-from forecast.wording import counted
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.move.wording import return_advice
+from noderotation.forecast import drift_outlook
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.simulated_node import Cause, SimulatedNode
+from noderotation.forecast.model.plan.draining import describe_drains
+from noderotation.forecast.model.plan.failed_nodes import FailureKind
+from noderotation.forecast.model.plan.obstacles import DRAIN_FORCED
+from noderotation.forecast.model.plan.policy_changes import SHORT_OF_TIME
+from noderotation.forecast.model.status.overdue import overdue_nodes
+from noderotation.forecast.report import Report
+from noderotation.forecast.selection import Selection
+from noderotation.forecast.wording import counted
 from noderotation.output import failed_nodes, words
 from noderotation.output.answers import parts
 from noderotation.output.harms import pod_harms

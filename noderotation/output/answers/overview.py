@@ -7,16 +7,16 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from forecast import drift_outlook
-from forecast.model.comparison import downtime_of
-from forecast.model.plan import PoolPlan
-from forecast.report import Report
-from forecast.selection import Question, narrow, select
-from forecast.wording import counted, named, roughly
 from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import Exclusion
 from hooks.rotation.model.selectors import format_selector
+from noderotation.forecast import drift_outlook
+from noderotation.forecast.model.comparison.comparison import downtime_of
+from noderotation.forecast.model.plan.plan import PoolPlan
+from noderotation.forecast.report import Report
+from noderotation.forecast.selection import Question, narrow, select
+from noderotation.forecast.wording import counted, named, roughly
 from noderotation.output import words
 from noderotation.output.answers import parts
 from noderotation.output.answers.window import window_sentences

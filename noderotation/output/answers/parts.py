@@ -6,16 +6,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
-from forecast import drift_outlook
-from forecast.model import causes
-from forecast.model.moves import Outage
-from forecast.model.simulated_node import SimulatedNode
-from forecast.report import JOB_NOTE, Report
-from forecast.wording import counted, local
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
+from noderotation.forecast import drift_outlook
+from noderotation.forecast.model.comparison.moves import Outage
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
+from noderotation.forecast.report import JOB_NOTE, Report
+from noderotation.forecast.wording import counted, local
 from noderotation.output import failed_nodes, words
 from noderotation.output.layout import Block, Items, Table
 from noderotation.output.pod_risks import risk_blocks, risk_summaries

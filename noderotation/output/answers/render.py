@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from forecast.report import Report
-from forecast.selection import Selection
 from noderotation.console import to_json
+from noderotation.forecast.report import Report
+from noderotation.forecast.selection import Selection
 from noderotation.output import failed_nodes
 from noderotation.output.answers import namespace, node, overview, parts, window, workload
 from noderotation.output.json_output import plan_json

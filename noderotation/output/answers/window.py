@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from forecast.report import Report
-from forecast.selection import Selection
-from forecast.wording import counted, local
 from hooks.rotation.model.name_lists import format_name_list
+from noderotation.forecast.report import Report
+from noderotation.forecast.selection import Selection
+from noderotation.forecast.wording import counted, local
 from noderotation.output import failed_nodes, words
 from noderotation.output.answers import parts
 from noderotation.output.layout import Block, Items

@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
-from forecast import drift_outlook
-from forecast.model.comparison import Side, downtime_of
-from forecast.model.draining import describe_drains
-from forecast.model.moves import PodMove, most_pods_away
-from forecast.model.pod_risks import JOB_INTERRUPTED, is_let_finish
-from forecast.model.replicas import Replica
-from forecast.report import Report
-from forecast.selection import Selection, pods_of
-from forecast.wording import counted, roughly
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.records import Workload
+from noderotation.forecast import drift_outlook
+from noderotation.forecast.model.comparison.comparison import Side, downtime_of
+from noderotation.forecast.model.comparison.moves import PodMove, most_pods_away
+from noderotation.forecast.model.comparison.pod_risks import JOB_INTERRUPTED, is_let_finish
+from noderotation.forecast.model.comparison.replicas import Replica
+from noderotation.forecast.model.plan.draining import describe_drains
+from noderotation.forecast.report import Report
+from noderotation.forecast.selection import Selection, pods_of
+from noderotation.forecast.wording import counted, roughly
 from noderotation.output import failed_nodes, words
 from noderotation.output.answers import parts
 from noderotation.output.answers.window import window_sentences

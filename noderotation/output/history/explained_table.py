@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from forecast.wording import counted
+from noderotation.forecast.wording import counted
 from noderotation.output.layout import SCREEN_HEIGHT, Screen
 
 _INDENT: Final = "  "

@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from forecast.history.selection import History
 from hooks.history.manifests import record_name, to_json
 from hooks.history.model import RotationRecord
+from noderotation.forecast.history.selection import History
 from noderotation.output.history.report_data import incident_json, unknown_json
 from noderotation.output.history.spreadsheet import Cell, to_csv
 

@@ -8,16 +8,16 @@ from datetime import timedelta
 from statistics import median_low
 from typing import Final
 
-from forecast.history.age_causes import cause_in, describe_blocker
-from forecast.history.incidents import summarize_incidents
-from forecast.history.outcomes import describe_counts
-from forecast.history.period import format_age
-from forecast.history.selection import History
-from forecast.history.unknowns import distinct
-from forecast.wording import counted, short_node_name
 from hooks import names
 from hooks.history.model import Outcome, RotationRecord
 from hooks.history.records import describe_forced_pods
+from noderotation.forecast.history.age_causes import cause_in, describe_blocker
+from noderotation.forecast.history.incidents import summarize_incidents
+from noderotation.forecast.history.outcomes import describe_counts
+from noderotation.forecast.history.period import format_age
+from noderotation.forecast.history.selection import History
+from noderotation.forecast.history.unknowns import distinct
+from noderotation.forecast.wording import counted, short_node_name
 from noderotation.output.history.explained_table import Entry, explained_table
 from noderotation.output.layout import Screen
 

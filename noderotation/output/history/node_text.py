@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Final
 
-from forecast.history.age_causes import describe_blocker
-from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
-from forecast.history.period import Period
-from forecast.history.selection import History
-from forecast.history.unknowns import ATTEMPT_NOT_RECORDED
-from forecast.wording import counted, local
 from hooks.history.model import RotationRecord
 from hooks.rotation.model.name_lists import format_name_list
+from noderotation.forecast.history.age_causes import describe_blocker
+from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
+from noderotation.forecast.history.period import Period
+from noderotation.forecast.history.selection import History
+from noderotation.forecast.history.unknowns import ATTEMPT_NOT_RECORDED
+from noderotation.forecast.wording import counted, local
 from noderotation.output.history.history_text import incident_lines
 from noderotation.output.layout import Screen
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from forecast.history.age_report import AgeReport, Row
-from forecast.history.images import ImageUse
-from forecast.history.incidents import PoolIncident
-from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
-from forecast.history.unknowns import Unknown
 from hooks.history.manifests import to_json
+from noderotation.forecast.history.age_report import AgeReport, Row
+from noderotation.forecast.history.images import ImageUse
+from noderotation.forecast.history.incidents import PoolIncident
+from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
+from noderotation.forecast.history.unknowns import Unknown
 from noderotation.output.history.spreadsheet import Cell, to_csv
 
 NODE_FIELDS: Final[Mapping[str, Callable[[Row], Cell]]] = {

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from forecast.history.age_report import AgeReport, Row
-from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
-from forecast.history.unknowns import Unknown, distinct
-from forecast.wording import counted, short_node_name
+from noderotation.forecast.history.age_report import AgeReport, Row
+from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
+from noderotation.forecast.history.unknowns import Unknown, distinct
+from noderotation.forecast.wording import counted, short_node_name
 from noderotation.output.history.explained_table import Entry, explained_table
 from noderotation.output.layout import Screen
 

@@ -6,14 +6,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
-from forecast.model import causes
-from forecast.model.policy_changes import DEFAULT_WINDOW
-from forecast.suggest.drafts import Draft
-from forecast.suggest.problems import MORE_HOURS, Problem
-from forecast.suggest.steps import Step
-from forecast.suggest.suggestion import Suggestion
-from forecast.suggest.tuning import SLOWDOWN
-from forecast.wording import counted, local, named_pools
 from hooks.rotation.disruption.managed import Obstacle
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
@@ -21,6 +13,14 @@ from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.plan.policy_changes import DEFAULT_WINDOW
+from noderotation.forecast.suggest.drafts import Draft
+from noderotation.forecast.suggest.problems import MORE_HOURS, Problem
+from noderotation.forecast.suggest.steps import Step
+from noderotation.forecast.suggest.suggestion import Suggestion
+from noderotation.forecast.suggest.tuning import SLOWDOWN
+from noderotation.forecast.wording import counted, local, named_pools
 from noderotation.output import failed_nodes
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
 from noderotation.output.comparison import MEASURES, measure_fields, measure_rows

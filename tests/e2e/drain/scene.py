@@ -13,8 +13,8 @@ from dataclasses import dataclass
 import requests
 
 from hooks import names
-from simulator.verdict.history import Change
-from simulator.verdict.queries import annotation, is_leaving, is_ready
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import annotation, is_leaving, is_ready
 from tests.e2e.api import Api, Object
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.shapes import NONE, SCENE, node, pace, service, template, workload

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from typing import Self, TypeVar
 
 from hooks import names
-from simulator.verdict.history import Change, Object
-from simulator.verdict.queries import annotation, label
+from noderotation.simulator.verdict.history import Change, Object
+from noderotation.simulator.verdict.queries import annotation, label
 
 Value = TypeVar("Value")
 SERVICE_OF = "kubernetes.io/service-name"

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from hooks import names
-from simulator.verdict.queries import has_condition, is_leaving, is_ready, label
+from noderotation.simulator.verdict.queries import has_condition, is_leaving, is_ready, label
 from tests.e2e.api import Api, Object
 from tests.e2e.history import Recorder
 from tests.node.pool import PATIENCE

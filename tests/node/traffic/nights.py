@@ -13,7 +13,7 @@ from contextlib import AbstractContextManager, closing, nullcontext
 
 import pytest
 
-from simulator.verdict.queries import is_ready
+from noderotation.simulator.verdict.queries import is_ready
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.shapes import node
 from tests.e2e.history import Recorder

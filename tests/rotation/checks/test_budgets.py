@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hooks.rotation.checks.budgets import read_budgets
+from hooks.rotation.checks.may_move.budgets import read_budgets
 from hooks.rotation.model.pods import Budget
 from hooks.rotation.model.policy import Safety
 from tests.rotation.health.objects import app, pod, reader_of

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from hooks.rotation.checks.canary import canary_ahead
+from hooks.rotation.checks.may_start.canary import canary_ahead
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import ClaimState

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hooks.rotation.checks.daemons import daemon_hazard
+from hooks.rotation.checks.may_write.daemons import daemon_hazard
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.records import Revision

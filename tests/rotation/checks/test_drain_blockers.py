@@ -7,8 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from forecast.model.fleet import Fleet
-from hooks.rotation.checks.drain_blockers import (
+from hooks.rotation.checks.may_move.drain_blockers import (
     TERMINATION_CONDITIONS,
     blocker_after_drain,
     describe_blocking_pods,
@@ -23,6 +22,7 @@ from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.selectors import Requirement, Selector
+from noderotation.forecast.model.engine.fleet import Fleet
 from tests.rotation.health.objects import reader_of
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.drift_soak import read_soak_starts
-from hooks.rotation.checks.node_checks import new_revision_has_soaked
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.drift_soak import read_soak_starts
+from hooks.rotation.checks.may_start.node_checks import new_revision_has_soaked
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool

@@ -8,7 +8,7 @@ from datetime import timedelta
 
 import pytest
 
-from hooks.rotation.checks.failing_pods import (
+from hooks.rotation.checks.may_move.failing_pods import (
     blocker_of_any_drain,
     blocker_while_there_is_time,
     evidence_for_a_halt,

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from hooks.cluster.errors import OutOfTime, Refused
-from hooks.rotation.checks.failover import describe_missing_failovers, primaries_on
-from hooks.rotation.checks.hazards import find_hazards, forcible_from
+from hooks.rotation.checks.may_move.failover import describe_missing_failovers, primaries_on
+from hooks.rotation.checks.may_move.hazards import find_hazards, forcible_from
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.policy import Safety

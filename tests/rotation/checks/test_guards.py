@@ -11,8 +11,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from hooks import names
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.guards import (
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_write.guards import (
     claim_guard,
     create_guard,
     delete_guard,

@@ -8,8 +8,8 @@ import pytest
 
 from hooks.cluster.errors import Refused
 from hooks.protocol.controllers import parse_controller
-from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
-from hooks.rotation.checks.hazards import (
+from hooks.rotation.checks.may_move.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.checks.may_move.hazards import (
     HAZARD_REASONS,
     Hazard,
     blocking_hazard,

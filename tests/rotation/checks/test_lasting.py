@@ -10,7 +10,7 @@ import pytest
 
 from hooks.cluster.errors import OutOfTime, Refused
 from hooks.protocol.core import parse_pdb
-from hooks.rotation.checks.hazards import (
+from hooks.rotation.checks.may_move.hazards import (
     Hazard,
     describe_outlook,
     find_hazards,

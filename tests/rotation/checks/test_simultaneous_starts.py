@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from hooks.rotation.checks.simultaneous_starts import TURN_DELAY, turn_blocker
+from hooks.rotation.checks.may_start.simultaneous_starts import TURN_DELAY, turn_blocker
 from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
 from tests.forecast.dumps import NOW, Object, at, ours, policy, pool

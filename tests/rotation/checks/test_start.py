@@ -11,9 +11,8 @@ from typing import Any
 import pytest
 
 from hooks import names
-from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.guards import delete_guard
-from hooks.rotation.checks.start import (
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.start import (
     CAPACITY_CHECKS,
     CLAIM_CHECKS,
     HEALTH_CHECKS,
@@ -24,6 +23,7 @@ from hooks.rotation.checks.start import (
     WorkloadCheck,
     pool_blocker,
 )
+from hooks.rotation.checks.may_write.guards import delete_guard
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.holds import Hold

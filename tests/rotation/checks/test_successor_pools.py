@@ -9,11 +9,10 @@ from fractions import Fraction
 
 import pytest
 
-from forecast.model.fleet import Fleet
 from hooks import names
 from hooks.customize.rotationpolicy import customize
-from hooks.rotation.checks.other_pools import pools_to_read
-from hooks.rotation.checks.successor_pools import choose_pools, successor_pool_findings
+from hooks.rotation.checks.may_start.other_pools import pools_to_read
+from hooks.rotation.checks.may_start.successor_pools import choose_pools, successor_pool_findings
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation, RotationSettings, observe
@@ -23,6 +22,7 @@ from hooks.rotation.model.records import FailedRotations, VerificationRecord, Wa
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.reports.status import status_of
 from hooks.rotation.successor.merged_pools import merge_pools
+from noderotation.forecast.model.engine.fleet import Fleet
 from tests.support import world
 
 NOW = datetime(2026, 12, 7, tzinfo=UTC)

@@ -9,8 +9,8 @@ import pytest
 
 from hooks import names
 from hooks.protocol.records import parse_record
-from hooks.rotation.checks.guards import cancellation, may_delete_without_successor
-from hooks.rotation.checks.start import claim_blocker, pool_blocker
+from hooks.rotation.checks.may_start.start import claim_blocker, pool_blocker
+from hooks.rotation.checks.may_write.guards import cancellation, may_delete_without_successor
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool

@@ -6,7 +6,7 @@ from datetime import datetime
 
 import pytest
 
-from hooks.rotation.checks.drift_soak import read_soak_starts, rollout_blocker
+from hooks.rotation.checks.may_start.drift_soak import read_soak_starts, rollout_blocker
 from hooks.rotation.health.node_soak import healthy_since
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Node

@@ -8,7 +8,7 @@ import pytest
 
 from hooks.cluster.errors import OutOfTime, Refused
 from hooks.protocol.controllers import parse_controller
-from hooks.rotation.checks.hazards import find_hazards
+from hooks.rotation.checks.may_move.hazards import find_hazards
 from hooks.rotation.health.controllers import (
     Health,
     belongs_to,

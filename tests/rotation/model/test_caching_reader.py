@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from forecast.model.fleet import Fleet
 from hooks.rotation.model.pods import Pod, Volume
 from hooks.rotation.model.reader import CachingReader
+from noderotation.forecast.model.engine.fleet import Fleet
 from tests.forecast.dumps import policy, pool
 from tests.rotation.test_ahead import observe
 

@@ -39,12 +39,12 @@ print(json.dumps({
 
 
 def test_the_event_the_log_the_commands_and_the_docs_follow_from_one_entry(tmp_path: Path) -> None:
-    for package in ("hooks", "forecast", "noderotation"):
+    for package in ("hooks", "noderotation"):
         shutil.copytree(ROOT / package, tmp_path / package)
     table = tmp_path / "hooks/rotation/model/reasons.py"
     table.write_text(table.read_text().replace("\n    # fmt: on\n", ENTRY))
     # The check for spec.suspend stands in for a new start check.
-    for path in (tmp_path / "hooks/rotation/checks").glob("*.py"):
+    for path in (tmp_path / "hooks/rotation/checks").rglob("*.py"):
         path.write_text(path.read_text().replace("Reason.SUSPENDED", "Reason.SOLAR_STORM"))
 
     env = os.environ | {"PYTHONPATH": f"{tmp_path}{os.pathsep}{ROOT}"}

@@ -7,9 +7,9 @@ from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import is_terminating, name_of, namespace_of, uid_of
-from simulator.cluster.scheduling.taints import UNSCHEDULABLE
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import is_terminating, name_of, namespace_of, uid_of
+from noderotation.simulator.cluster.scheduling.taints import UNSCHEDULABLE
 from tests.scenarios.stage import Object
 from tests.twin.apps import App
 from tests.twin.clusters import MINUTE, Arrival

@@ -13,9 +13,14 @@ from functools import partial
 from typing import Any
 
 from hooks import names
-from simulator.cluster.controllers.conditions import is_true
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import annotations_of, is_terminating, name_of, namespace_of
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import (
+    annotations_of,
+    is_terminating,
+    name_of,
+    namespace_of,
+)
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 from tests.twin import incidents

@@ -7,9 +7,13 @@ from functools import partial
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
-from simulator.cluster.objects import annotations_of, name_of
+from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
+from noderotation.simulator.cluster.controllers.kubelets import (
+    OOM_AFTER,
+    READY_AFTER,
+    REJECTED_IMAGES,
+)
+from noderotation.simulator.cluster.objects import annotations_of, name_of
 from tests.rotation.move.nights import (
     NEW_IMAGE,
     OPENS,

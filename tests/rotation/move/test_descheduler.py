@@ -8,8 +8,8 @@ from datetime import timedelta
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.scheduling.taints import UNSCHEDULABLE
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.scheduling.taints import UNSCHEDULABLE
 from tests.rotation.move.descheduler import descheduler
 from tests.rotation.move.nights import (
     BAD_IMAGE,

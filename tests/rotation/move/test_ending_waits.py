@@ -10,8 +10,8 @@ import pytest
 
 from hooks import names
 from hooks.cluster import transport
-from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from simulator.cluster.objects import annotations_of
+from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
+from noderotation.simulator.cluster.objects import annotations_of
 from tests.rotation.move.nights import (
     LAST_NIGHT,
     MOVE_FIRST,

@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, STOP_AFTER
-from simulator.cluster.controllers.podstatus import oom_killed
+from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, STOP_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import oom_killed
 from tests.rotation.move.nights import (
     BAD_IMAGE,
     NEW_IMAGE,

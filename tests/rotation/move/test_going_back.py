@@ -10,8 +10,8 @@ from functools import partial
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
-from simulator.cluster.objects import annotations_of, name_of, namespace_of
+from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
+from noderotation.simulator.cluster.objects import annotations_of, name_of, namespace_of
 from tests.rotation.move.nights import (
     BAD_IMAGE,
     LAST_NIGHT,

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hooks import names
-from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import DEAD, KUBELET, READY_AFTER
-from simulator.cluster.objects import labels_of, name_of
+from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
+from noderotation.simulator.cluster.controllers.kubelets import DEAD, KUBELET, READY_AFTER
+from noderotation.simulator.cluster.objects import labels_of, name_of
 from tests.rotation.move.nights import (
     BAD_IMAGE,
     MOVE_FIRST,

@@ -8,9 +8,9 @@ import pytest
 from typing_extensions import override
 
 from hooks import names
-from simulator.cluster.errors import HookCallError
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.verdict.queries import is_ready
+from noderotation.simulator.cluster.errors import HookCallError
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.verdict.queries import is_ready
 from tests.scenarios.apps import begin_together
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.faults import set_image

@@ -11,9 +11,9 @@ from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.podstatus import ready
-from simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import ready
+from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.rotation.move.nights import (
     BAD_IMAGE,
     LAST_NIGHT,

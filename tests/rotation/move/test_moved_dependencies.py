@@ -7,9 +7,9 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster.controllers import podstatus
-from simulator.cluster.controllers.kubelets import OOM_AFTER
-from simulator.cluster.objects import is_terminating, namespace_of
+from noderotation.simulator.cluster.controllers import podstatus
+from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER
+from noderotation.simulator.cluster.objects import is_terminating, namespace_of
 from tests.rotation.move.nights import (
     NEW_IMAGE,
     at,
@@ -77,7 +77,9 @@ def test_a_leak_that_shows_after_20_minutes_still_halts(
         it.watch("Node", "ADDED", partial(it.annotate, key=OOM_AFTER, value="20m"))
 
     if reason == "Error":
-        monkeypatch.setattr("simulator.cluster.controllers.kubelets.oom_killed", exit_with_error)
+        monkeypatch.setattr(
+            "noderotation.simulator.cluster.controllers.kubelets.oom_killed", exit_with_error
+        )
     run = night(*APPS, *databases(3), NEW_IMAGE, at(30 * MINUTE, leak), until=3 * HOUR)
     assert events(run, "RotationHalted")
     assert len(run.drains) <= 3

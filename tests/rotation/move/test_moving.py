@@ -11,9 +11,9 @@ from itertools import pairwise
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.podstatus import unready
-from simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import unready
+from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
 from tests.rotation.move.nights import (
     BAD_IMAGE,
     LAST_NIGHT,

@@ -9,7 +9,7 @@ from functools import partial
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from tests.rotation.move.nights import (
     LAST_NIGHT,
     annotate_pool,

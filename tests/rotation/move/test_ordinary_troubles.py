@@ -10,10 +10,14 @@ from functools import partial
 import pytest
 
 from hooks import names
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
-from simulator.cluster.controllers.podstatus import oom_killed, restarted, unready
-from simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.kubelets import (
+    OOM_AFTER,
+    READY_AFTER,
+    REJECTED_IMAGES,
+)
+from noderotation.simulator.cluster.controllers.podstatus import oom_killed, restarted, unready
+from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
 from tests.rotation.move.nights import (
     BAD_IMAGE,
     MOVE_FIRST,

@@ -12,7 +12,7 @@ from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport
-from simulator.cluster.objects import annotations_of
+from noderotation.simulator.cluster.objects import annotations_of
 from tests.rotation.move.nights import (
     OPENS,
     annotate_pool,

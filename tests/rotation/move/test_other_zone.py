@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hooks import names
-from simulator.cluster.objects import labels_of
+from noderotation.simulator.cluster.objects import labels_of
 from tests.rotation.move.nights import at, night, service
 from tests.rotation.move.two_nodepools import assert_finished, following, launched_in
 from tests.scenarios.wishes import rule

@@ -10,11 +10,11 @@ from typing import Any, cast
 
 import pytest
 
-from hooks.rotation.checks.new_nodes import advise_more_time
+from hooks.rotation.checks.may_write.new_nodes import advise_more_time
 from hooks.rotation.health.verdict import time_needed_to_start
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Crash
-from simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from tests.rotation.health.objects import LAST_WEEK, NOW, claim, reader_of
 from tests.rotation.health.objects import pod as built_pod
 from tests.rotation.move.nights import (

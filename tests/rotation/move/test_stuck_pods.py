@@ -11,8 +11,8 @@ from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Pod, Volume
 from hooks.rotation.model.records import Workload
 from hooks.rotation.move.progress import read_progress
-from simulator.cluster.controllers import kubelets
-from simulator.cluster.objects import is_terminating, namespace_of
+from noderotation.simulator.cluster.controllers import kubelets
+from noderotation.simulator.cluster.objects import is_terminating, namespace_of
 from tests.rotation.health.moved import STARTED, moved
 from tests.rotation.health.objects import NOW, reader_of
 from tests.rotation.move.nights import (

@@ -10,9 +10,9 @@ from functools import partial
 
 from hooks import names
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.podstatus import unready
-from simulator.cluster.objects import annotations_of, labels_of, name_of
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import unready
+from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of
 from tests.rotation.move.nights import (
     OPENS,
     at,

@@ -7,7 +7,6 @@ from datetime import timedelta
 
 import pytest
 
-from forecast.model.fleet import Fleet
 from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Trouble, Urgency
@@ -16,6 +15,7 @@ from hooks.rotation.model.records import Broken, Revision, Unrecovered, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.reports.failed_workloads import MAX_READ_WORKLOADS, find_troubles
 from hooks.rotation.state.records import to_annotation
+from noderotation.forecast.model.engine.fleet import Fleet
 from tests.forecast.dumps import NOW, Object, deployment, node, ours, planned, pod, policy, pool
 from tests.rotation.reports.test_missed_windows import refuse
 from tests.rotation.test_ahead import observe, sync

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from hooks.rotation.checks.start import POOL_CHECKS, PoolCheck
+from hooks.rotation.checks.may_start.start import POOL_CHECKS, PoolCheck
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation

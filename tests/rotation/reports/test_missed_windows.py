@@ -8,11 +8,11 @@ from typing import NoReturn
 
 import pytest
 
-from forecast.model.fleet import Fleet
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.reconcile import decide
 from hooks.telemetry.metrics import Metrics
+from noderotation.forecast.model.engine.fleet import Fleet
 from tests.forecast.dumps import KEPT, Object, at, budget, node, ours, pod, policy, pool
 from tests.rotation.test_ahead import observe, sync
 

@@ -11,7 +11,6 @@ from datetime import timedelta
 
 import pytest
 
-from forecast.model.fleet import Fleet
 from hooks.cluster.events import event_body
 from hooks.rotation.context import View
 from hooks.rotation.model.moves import FailedWorkload, MoveState, MovingWorkload, Return, Returns
@@ -31,6 +30,7 @@ from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import affected_workloads
 from hooks.rotation.reports.safety_events import halted_event
 from hooks.rotation.state.records import to_annotation
+from noderotation.forecast.model.engine.fleet import Fleet
 from tests.forecast.dumps import (
     KEPT,
     NOW,

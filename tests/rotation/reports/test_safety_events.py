@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, blocking_hazard
+from hooks.rotation.checks.may_move.hazards import HAZARD_REASONS, Hazard, blocking_hazard
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason

@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 from hooks import names
-from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.checks.may_start.candidate import Candidate
 from hooks.rotation.context import Governed
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Mode

@@ -8,8 +8,8 @@ import pytest
 
 from hooks import names
 from hooks.protocol.karpenter import parse_nodepool
-from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.capacity_checks import annotations_have_room
+from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.may_start.capacity_checks import annotations_have_room
 from hooks.rotation.model.lane import Mode, lane_key
 from hooks.rotation.model.pods import Controller
 from hooks.rotation.model.policy import Policy

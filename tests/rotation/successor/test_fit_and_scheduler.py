@@ -16,9 +16,9 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.selectors import Selector, matches
 from hooks.rotation.successor.node_fit import Host, first_fit_failure
 from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
-from simulator.cluster.scheduling.podaffinity import affinity_terms
-from simulator.cluster.scheduling.snapshot import NAMESPACE_NAME, Snapshot
-from simulator.cluster.scheduling.volumes import Volumes
+from noderotation.simulator.cluster.scheduling.podaffinity import affinity_terms
+from noderotation.simulator.cluster.scheduling.snapshot import NAMESPACE_NAME, Snapshot
+from noderotation.simulator.cluster.scheduling.volumes import Volumes
 from tests.scenarios import wishes
 from tests.scenarios.stage import Object
 from tests.scenarios.usable import unplaced

@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 import pytest
 
-from forecast.recommended import RECOMMENDED_POLICY
 from hooks import names
 from hooks.protocol.common_fields import parse_requirements
 from hooks.protocol.core import parse_pod
@@ -20,6 +19,7 @@ from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.node_fit import AvoidReason, Host, first_fit_failure
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.requirements import labels_satisfy
+from noderotation.forecast.recommended import RECOMMENDED_POLICY
 from tests.rotation.successor.test_placeholder import CLAIM, amounts, workload
 
 ENI = "vpc.amazonaws.com/pod-eni"

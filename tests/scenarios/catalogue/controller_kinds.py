@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from simulator.verdict.queries import PREFIX, annotation, is_ready
+from noderotation.simulator.verdict.queries import PREFIX, annotation, is_ready
 from tests.scenarios.driver import begin
 from tests.scenarios.manifests import Shape, job, lodgers
 from tests.scenarios.registry import scenario

@@ -8,7 +8,7 @@ from functools import partial
 from typing import TypeAlias
 
 from hooks import names
-from simulator.verdict.lifecycle import (
+from noderotation.simulator.verdict.lifecycle import (
     all_replaced,
     marks_go_with_the_anchor,
     one_new_node_each,

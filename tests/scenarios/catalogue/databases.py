@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from simulator.cluster.objects import name_of, uid_of
-from simulator.verdict.lifecycle import all_replaced
-from simulator.verdict.queries import is_ready, node_of
+from noderotation.simulator.cluster.objects import name_of, uid_of
+from noderotation.simulator.verdict.lifecycle import all_replaced
+from noderotation.simulator.verdict.queries import is_ready, node_of
 from tests.scenarios.apps import begin_members
 from tests.scenarios.databases import protect_primary, set_role
 from tests.scenarios.manifests import NAMESPACE

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from simulator.verdict.capacity import parse_amount
-from simulator.verdict.lifecycle import all_replaced, one_new_node_each
+from noderotation.simulator.verdict.capacity import parse_amount
+from noderotation.simulator.verdict.lifecycle import all_replaced, one_new_node_each
 from tests.scenarios.catalogue.surges import ONE_NODE
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, ZONES, Shape, lodgers

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from simulator.verdict.deadlines import before_the_deadline
-from simulator.verdict.lifecycle import (
+from noderotation.simulator.verdict.deadlines import before_the_deadline
+from noderotation.simulator.verdict.lifecycle import (
     all_replaced,
     cordoned_first,
     one_new_node_each,
     successor_first,
 )
-from simulator.verdict.protection import protected_meanwhile
+from noderotation.simulator.verdict.protection import protected_meanwhile
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.interposer import Sent
 from tests.scenarios.manifests import Shape

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from forecast.model.simulated_node import Assumptions
+from noderotation.forecast.model.engine.simulated_node import Assumptions
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.foreseen import COMPARED, foresee, grow, happened, planned
 from tests.scenarios.manifests import Shape

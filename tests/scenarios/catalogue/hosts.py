@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from simulator.verdict.queries import is_leaving
+from noderotation.simulator.verdict.queries import is_leaving
 from tests.scenarios.catalogue.surges import NEVER, ONE_NODE
 from tests.scenarios.driver import COUNTING, RotationDriver, begin
 from tests.scenarios.manifests import NAMESPACE, ZONES, Shape

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from simulator.cluster.controllers import kubelets
-from simulator.verdict.queries import anchors, has_condition
-from simulator.verdict.rotations import most_at_once
+from noderotation.simulator.cluster.controllers import kubelets
+from noderotation.simulator.verdict.queries import anchors, has_condition
+from noderotation.simulator.verdict.rotations import most_at_once
 from tests.scenarios.apps import RACES, begin_apps, most_missing
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import NAMESPACE, READY_AFTER, Shape

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 
-from simulator.verdict.queries import PREFIX
+from noderotation.simulator.verdict.queries import PREFIX
 from tests.scenarios.apps import begin_apps
 from tests.scenarios.load_balancers import service, taken_out
 from tests.scenarios.registry import scenario

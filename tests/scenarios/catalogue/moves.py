@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.podstatus import is_pull_failing
-from simulator.cluster.objects import name_of, uid_of
-from simulator.verdict.lifecycle import all_replaced
-from simulator.verdict.queries import RETURNS, annotation, is_leaving, is_ready
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing
+from noderotation.simulator.cluster.objects import name_of, uid_of
+from noderotation.simulator.verdict.lifecycle import all_replaced
+from noderotation.simulator.verdict.queries import RETURNS, annotation, is_leaving, is_ready
 from tests.scenarios.apps import begin_together, budget_over, most_missing
 from tests.scenarios.databases import protect_primary, set_role
 from tests.scenarios.faults import PROBED_POD, annotate_new_nodes

@@ -6,11 +6,11 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.podstatus import is_pull_failing
-from simulator.cluster.objects import name_of, uid_of
-from simulator.verdict.history import Change
-from simulator.verdict.queries import CLOSED, annotation, is_ready, label, node_of
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing
+from noderotation.simulator.cluster.objects import name_of, uid_of
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import CLOSED, annotation, is_ready, label, node_of
 from tests.scenarios.apps import RACES, begin_apps, begin_members, budget_over
 from tests.scenarios.driver import SETTLED_FOR, RotationDriver
 from tests.scenarios.faults import PROBED_POD, fail_pod, set_image

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from simulator.verdict.case import CORDON, OperatorMark
-from simulator.verdict.case import DO_NOT_DISRUPT as DO_NOT_DISRUPT_MARK
-from simulator.verdict.lifecycle import all_replaced
+from noderotation.simulator.verdict.case import CORDON, OperatorMark
+from noderotation.simulator.verdict.case import DO_NOT_DISRUPT as DO_NOT_DISRUPT_MARK
+from noderotation.simulator.verdict.lifecycle import all_replaced
 from tests.scenarios.driver import begin
 from tests.scenarios.manifests import DO_NOT_DISRUPT, Shape
 from tests.scenarios.policies import stamp

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import sys
 
-from simulator.verdict.deadlines import before_the_deadline
-from simulator.verdict.lifecycle import all_replaced, cordoned_first, one_at_a_time, successor_first
-from simulator.verdict.protection import protected_meanwhile
-from simulator.verdict.queries import POOL_LABEL, PREFIX
+from noderotation.simulator.verdict.deadlines import before_the_deadline
+from noderotation.simulator.verdict.lifecycle import (
+    all_replaced,
+    cordoned_first,
+    one_at_a_time,
+    successor_first,
+)
+from noderotation.simulator.verdict.protection import protected_meanwhile
+from noderotation.simulator.verdict.queries import POOL_LABEL, PREFIX
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.interposer import Rule
 from tests.scenarios.registry import scenario

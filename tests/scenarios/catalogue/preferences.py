@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from simulator.verdict.queries import is_leaving, is_ready
+from noderotation.simulator.verdict.queries import is_leaving, is_ready
 from tests.scenarios.apps import begin_apps
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.manifests import NAMESPACE, ZONES, Shape, lodgers

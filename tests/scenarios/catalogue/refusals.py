@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from math import ceil
 
-from simulator.verdict.capacity import parse_amount
-from simulator.verdict.queries import POOL_LABEL, is_ready
+from noderotation.simulator.verdict.capacity import parse_amount
+from noderotation.simulator.verdict.queries import POOL_LABEL, is_ready
 from tests.scenarios.catalogue.surges import NEVER, ONE_NODE
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, ZONES, Shape

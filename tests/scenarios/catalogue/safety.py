@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from simulator.cluster.objects import name_of
-from simulator.verdict.lifecycle import all_replaced
-from simulator.verdict.queries import CLOSED, has_condition, is_ready, label, node_of
-from simulator.verdict.rotations import most_at_once
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.lifecycle import all_replaced
+from noderotation.simulator.verdict.queries import CLOSED, has_condition, is_ready, label, node_of
+from noderotation.simulator.verdict.rotations import most_at_once
 from tests.scenarios.apps import RACES, begin_apps, begin_members, budget_over, most_missing
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.faults import (

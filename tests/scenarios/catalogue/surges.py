@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from simulator.verdict.lifecycle import all_replaced, one_new_node_each
+from noderotation.simulator.verdict.lifecycle import all_replaced, one_new_node_each
 from tests.scenarios.driver import PLACEHOLDERS, begin
 from tests.scenarios.manifests import NAMESPACE, Shape
 from tests.scenarios.registry import scenario

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from simulator.verdict.lifecycle import all_replaced, marks_go_with_the_anchor
-from simulator.verdict.queries import PREFIX
+from noderotation.simulator.verdict.lifecycle import all_replaced, marks_go_with_the_anchor
+from noderotation.simulator.verdict.queries import PREFIX
 from tests.scenarios.driver import begin
 from tests.scenarios.registry import Beside, scenario
 from tests.scenarios.stage import Object, Stage

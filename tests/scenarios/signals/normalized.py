@@ -9,8 +9,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
-from simulator.verdict.history import Change
-from simulator.verdict.queries import POOL_LABEL, label, node_of
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import POOL_LABEL, label, node_of
 from tests.scenarios.reports import OURS
 from tests.scenarios.stage import Object
 from tests.scenarios.superfluous import superfluous, without_claims

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from simulator.verdict.queries import POOL_LABEL, is_ready
+from noderotation.simulator.verdict.queries import POOL_LABEL, is_ready
 from tests.scenarios.driver import begin
 from tests.scenarios.manifests import NAMESPACE, Shape
 from tests.scenarios.policies import ALWAYS_OPEN, policy

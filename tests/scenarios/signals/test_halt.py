@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from unittest.mock import ANY
 
-from simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from tests.scenarios.driver import begin
 from tests.scenarios.manifests import Shape
 from tests.scenarios.signals import normalized

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from simulator.cluster.cron import cron_from
+from noderotation.simulator.cluster.cron import cron_from
 
 SUNDAY = datetime(2026, 11, 29, 19, 52, 30, tzinfo=UTC)
 

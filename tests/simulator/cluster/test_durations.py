@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.durations import canonical, nanoseconds
+from noderotation.simulator.cluster.durations import canonical, nanoseconds
 
 
 @pytest.mark.parametrize(

@@ -8,11 +8,11 @@ from functools import partial
 
 import pytest
 
-from simulator.cluster import embedded
-from simulator.cluster.embedded import EmbeddedCluster, RestlessError
-from simulator.cluster.objects import name_of
-from simulator.cluster.store import kinds
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster import embedded
+from noderotation.simulator.cluster.embedded import EmbeddedCluster, RestlessError
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.store import kinds
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.scenarios.manifests import Shape, budget, node_class, node_pool, workloads
 
 START = datetime(2026, 11, 30, 2, tzinfo=UTC)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.selectors import selector_from
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.selectors import selector_from
 
 
 def expression(operator: str, *values: str, key: str = "a") -> Obj:

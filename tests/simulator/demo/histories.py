@@ -8,10 +8,10 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
-from simulator.demo import manifests, schedule
-from simulator.verdict.checks import Verdict, Violation
-from simulator.verdict.history import Change, Object
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.verdict.checks import Verdict, Violation
+from noderotation.simulator.verdict.history import Change, Object
+from noderotation.simulator.verdict.rotations import rotations
 from tests.simulator.verdict.histories import HistoryBuilder, condition
 
 BEGIN = schedule.WINDOWS[0].start - timedelta(seconds=30)

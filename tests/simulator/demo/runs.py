@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import hooks
-from simulator.verdict.history import Change, read
+from noderotation.simulator.verdict.history import Change, read
 
 PROGRAM = (
     "import sys; sys.argv[0] = 'noderotation'; from noderotation.commands.main import main; main()"

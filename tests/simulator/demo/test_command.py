@@ -12,12 +12,14 @@ import pytest
 from click.testing import CliRunner
 
 from noderotation.commands.main import group
-from simulator.verdict.record import read_record
+from noderotation.simulator.verdict.record import read_record
 from tests.simulator.demo.runs import LONGEST, PROGRAM, TESTED
 
 pytestmark = pytest.mark.timeout(LONGEST)
 HEARS = "import signal; signal.signal(signal.SIGINT, signal.default_int_handler)"
-ENDS_EARLY = "from simulator.demo import run; run.AT_THE_LATEST = run.schedule.WINDOWS[0].start"
+ENDS_EARLY = (
+    "from noderotation.simulator.demo import run; run.AT_THE_LATEST = run.schedule.WINDOWS[0].start"
+)
 """Makes the demo write its report before the first rotation."""
 
 

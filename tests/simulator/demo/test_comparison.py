@@ -7,8 +7,8 @@ from datetime import datetime
 
 import pytest
 
-from simulator.demo import manifests, schedule
-from simulator.demo.comparison import Figures, measure
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.comparison import Figures, measure
 from tests.simulator.demo.histories import machine, pod, slowly
 from tests.simulator.verdict.histories import HistoryBuilder, condition
 

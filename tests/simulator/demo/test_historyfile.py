@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from simulator.demo.historyfile import HistoryFile
-from simulator.verdict.record import read_record
+from noderotation.simulator.demo.historyfile import HistoryFile
+from noderotation.simulator.verdict.record import read_record
 
 
 def test_the_old_file_stays_until_the_new_one_is_complete(tmp_path: Path) -> None:

@@ -13,9 +13,9 @@ from click.testing import CliRunner
 
 from hooks import names
 from noderotation.commands.main import group
-from simulator.demo import manifests, schedule
-from simulator.demo.installation import SERVICE, installation
-from simulator.verdict.windows import is_open
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.installation import SERVICE, installation
+from noderotation.simulator.verdict.windows import is_open
 
 MANIFESTS = Path(__file__).parents[3] / "manifests"
 URL = "http://noderotation-hooks.node-rotation-system.svc:8080"

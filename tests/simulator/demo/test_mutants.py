@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from simulator.demo import manifests
+from noderotation.simulator.demo import manifests
 from tests.simulator.demo.runs import LONGEST, Ran, run
 from tests.support.mutants import (
     DRAIN_MUTANTS,

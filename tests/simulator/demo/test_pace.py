@@ -7,11 +7,11 @@ from datetime import datetime, timedelta
 import pytest
 from typing_extensions import override
 
-from simulator.demo import manifests, pace, schedule
-from simulator.demo.pace import Pacer
-from simulator.demo.progress import Progress
-from simulator.demo.rows import Row, State
-from simulator.demo.view import Screen
+from noderotation.simulator.demo import manifests, pace, schedule
+from noderotation.simulator.demo.pace import Pacer
+from noderotation.simulator.demo.progress import Progress
+from noderotation.simulator.demo.rows import Row, State
+from noderotation.simulator.demo.view import Screen
 
 INSTANTS = [
     (schedule.BEGIN, timedelta(days=1)),

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from simulator.demo import manifests, schedule
-from simulator.demo.progress import Progress
-from simulator.demo.rows import State
-from simulator.verdict.history import Change, Object
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.progress import Progress
+from noderotation.simulator.demo.rows import State
+from noderotation.simulator.verdict.history import Change, Object
 from tests.simulator.demo.histories import BEGIN, NEW, OLD, rotation, served
 
 FIRST = OLD[0]

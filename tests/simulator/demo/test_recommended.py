@@ -12,16 +12,21 @@ from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from noderotation.output.suggest.manifest import manifest_of
-from simulator.demo import manifests, schedule
-from simulator.demo.comparison import measure
-from simulator.demo.imageverdict import before_the_update
-from simulator.demo.moveverdict import every_pod_came_back
-from simulator.demo.progress import Progress
-from simulator.demo.recommended import MAX_AGE, WATCH_NIGHT, WATCH_WAY_BACK, before_the_age_limit
-from simulator.demo.view import picture
-from simulator.verdict.budgets import budgets_there
-from simulator.verdict.case import Case
-from simulator.verdict.singletons import singletons_there
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.comparison import measure
+from noderotation.simulator.demo.imageverdict import before_the_update
+from noderotation.simulator.demo.moveverdict import every_pod_came_back
+from noderotation.simulator.demo.progress import Progress
+from noderotation.simulator.demo.recommended import (
+    MAX_AGE,
+    WATCH_NIGHT,
+    WATCH_WAY_BACK,
+    before_the_age_limit,
+)
+from noderotation.simulator.demo.view import picture
+from noderotation.simulator.verdict.budgets import budgets_there
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.singletons import singletons_there
 from tests.simulator.demo.consoles import console, written
 from tests.simulator.demo.runs import LONGEST, Ran, run
 from tests.support.recommended import RECOMMENDED_SPEC, settings_of

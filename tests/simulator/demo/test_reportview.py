@@ -7,15 +7,15 @@ from datetime import timedelta
 
 import pytest
 
-from simulator.demo import manifests, schedule
-from simulator.demo.comparison import Comparison, Figures
-from simulator.demo.imageverdict import ImageOutcome
-from simulator.demo.report import Report, report
-from simulator.demo.reportview import PASSED as PASSED_TEXT
-from simulator.demo.reportview import show_report
-from simulator.verdict.checks import Verdict, Violation
-from simulator.verdict.history import Change
-from simulator.verdict.rotations import rotations
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.comparison import Comparison, Figures
+from noderotation.simulator.demo.imageverdict import ImageOutcome
+from noderotation.simulator.demo.report import Report, report
+from noderotation.simulator.demo.reportview import PASSED as PASSED_TEXT
+from noderotation.simulator.demo.reportview import show_report
+from noderotation.simulator.verdict.checks import Verdict, Violation
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.rotations import rotations
 from tests.simulator.demo.consoles import console, written
 from tests.simulator.demo.histories import BEGIN, FAILED, PASSED, rotation
 

@@ -14,35 +14,40 @@ from typing import Any, NoReturn
 
 import pytest
 
-from simulator.cluster.errors import HookCallError
-from simulator.cluster.metacontroller.webhook import HttpTransport
-from simulator.demo import manifests, schedule
-from simulator.demo.comparison import measure
-from simulator.demo.imageverdict import (
+from noderotation.simulator.cluster.errors import HookCallError
+from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.comparison import measure
+from noderotation.simulator.demo.imageverdict import (
     bad_image_stopped,
     before_the_update,
     judge_image_update,
     rollback_recovers,
 )
-from simulator.demo.moveverdict import judge_move, one_pod_came_back
-from simulator.demo.progress import Progress
-from simulator.demo.reportview import IMAGE_STOPPED, POD_RETURNED
-from simulator.demo.run import (
+from noderotation.simulator.demo.moveverdict import judge_move, one_pod_came_back
+from noderotation.simulator.demo.progress import Progress
+from noderotation.simulator.demo.reportview import IMAGE_STOPPED, POD_RETURNED
+from noderotation.simulator.demo.run import (
     MOST_UNANSWERED,
     PROMISED,
     TIMED_OUT,
     UNTOLD,
 )
-from simulator.demo.scenario import BLOCKADE, BLOCKED, SUSPECT, UNGOVERNED
-from simulator.demo.sentences import with_short_names
-from simulator.demo.view import Screen, picture
-from simulator.demo.withfaults import WATCH_IMAGE, WATCH_MOVE, WATCH_ROTATIONS, FaultsDemo
-from simulator.verdict.case import Case
-from simulator.verdict.checks import judge
-from simulator.verdict.history import Change, replay
-from simulator.verdict.queries import annotation, of_pool
-from simulator.verdict.record import read_record
-from simulator.verdict.singletons import ready_endpoints
+from noderotation.simulator.demo.scenario import BLOCKADE, BLOCKED, SUSPECT, UNGOVERNED
+from noderotation.simulator.demo.sentences import with_short_names
+from noderotation.simulator.demo.view import Screen, picture
+from noderotation.simulator.demo.withfaults import (
+    WATCH_IMAGE,
+    WATCH_MOVE,
+    WATCH_ROTATIONS,
+    FaultsDemo,
+)
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import judge
+from noderotation.simulator.verdict.history import Change, replay
+from noderotation.simulator.verdict.queries import annotation, of_pool
+from noderotation.simulator.verdict.record import read_record
+from noderotation.simulator.verdict.singletons import ready_endpoints
 from tests.compatibility.promise import broken
 from tests.compatibility.releases import files
 from tests.compatibility.surface.outputs import shape

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from hooks import names
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import (
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import (
     NAMESPACES,
     NODECLAIMS,
     NODEPOOLS,
@@ -22,10 +22,10 @@ from simulator.cluster.store.kinds import (
     PODS,
     ROTATIONPOLICIES,
 )
-from simulator.cluster.store.store import ObjectStore
-from simulator.demo import manifests, schedule
-from simulator.demo.faults import MISSING, SILENCE
-from simulator.demo.scenario import (
+from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.faults import MISSING, SILENCE
+from noderotation.simulator.demo.scenario import (
     BLOCKADE,
     BLOCKED,
     CLOSED,
@@ -40,7 +40,7 @@ from simulator.demo.scenario import (
     UNGOVERNED,
     Scenario,
 )
-from simulator.verdict.case import CORDON, DO_NOT_DISRUPT, OperatorMark
+from noderotation.simulator.verdict.case import CORDON, DO_NOT_DISRUPT, OperatorMark
 
 
 @dataclass

@@ -7,12 +7,12 @@ from datetime import datetime
 
 import pytest
 
-from simulator.demo import manifests, schedule
-from simulator.demo.progress import Progress
-from simulator.demo.report import report
-from simulator.demo.reportview import show_report
-from simulator.demo.rows import State
-from simulator.demo.view import LiveTable, PlainLines, Screen, picture, screen
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.progress import Progress
+from noderotation.simulator.demo.report import report
+from noderotation.simulator.demo.reportview import show_report
+from noderotation.simulator.demo.rows import State
+from noderotation.simulator.demo.view import LiveTable, PlainLines, Screen, picture, screen
 from tests.simulator.demo.consoles import console, written
 from tests.simulator.demo.histories import BEGIN, FAILED, PASSED, blocked_drain, rotation, served
 

@@ -11,12 +11,12 @@ from unittest.mock import patch
 from typing_extensions import override
 
 from noderotation.commands.main import main
-from simulator.demo import manifests
-from simulator.demo.rows import State
-from simulator.demo.run import PROMISED
-from simulator.demo.withfaults import FaultsDemo
-from simulator.verdict.case import Case
-from simulator.verdict.checks import ALWAYS, IN_THEIR_TIME, violations
+from noderotation.simulator.demo import manifests
+from noderotation.simulator.demo.rows import State
+from noderotation.simulator.demo.run import PROMISED
+from noderotation.simulator.demo.withfaults import FaultsDemo
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import ALWAYS, IN_THEIR_TIME, violations
 
 FLOOD = 150
 """The number of changes at one moment that suggests a hook server that does not come to rest."""
@@ -40,5 +40,5 @@ def play(*promises: str) -> None:
                     return True
             return super()._is_over()
 
-    with patch("simulator.demo.command.FaultsDemo", Watched):
+    with patch("noderotation.simulator.demo.command.FaultsDemo", Watched):
         main()

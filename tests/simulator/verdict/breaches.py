@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from simulator.verdict.history import Object
+from noderotation.simulator.verdict.history import Object
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import (
     POOL,

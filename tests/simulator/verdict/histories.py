@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from simulator.verdict.history import Change, Object
+from noderotation.simulator.verdict.history import Change, Object
 
 POOL = "alpha"
 PREFIX = "noderotation.io/"

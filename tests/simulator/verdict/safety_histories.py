@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 
-from simulator.verdict.case import Case
-from simulator.verdict.history import Object
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.history import Object
 from tests.simulator.verdict.histories import FROZEN, POOL, SURGE_FOR, HistoryBuilder, condition
 
 ALL_WEEK = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from simulator.verdict.history import Object
+from noderotation.simulator.verdict.history import Object
 from tests.simulator.verdict.histories import HistoryBuilder, condition
 
 READY, UNREADY = condition("Ready"), condition("Ready", true=False)

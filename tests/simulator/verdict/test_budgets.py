@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from simulator.verdict.budgets import budgets_kept
-from simulator.verdict.case import Case
-from simulator.verdict.history import Object
+from noderotation.simulator.verdict.budgets import budgets_kept
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.history import Object
 from tests.simulator.verdict.histories import POOL, HistoryBuilder, condition
 
 APP = {"app": "web"}

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from simulator.verdict.calls import FORGIVEN, calls_answered
-from simulator.verdict.case import Case
-from simulator.verdict.checks import ANSWERS, judge
+from noderotation.simulator.verdict.calls import FORGIVEN, calls_answered
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import ANSWERS, judge
 from tests.simulator.verdict.histories import GOOD, POOL, HistoryBuilder, Step, history_of
 
 

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from simulator.verdict.capacity import parse_amount, room_held
-from simulator.verdict.case import Case
-from simulator.verdict.checks import ROOM, judge
-from simulator.verdict.history import Object
+from noderotation.simulator.verdict.capacity import parse_amount, room_held
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import ROOM, judge
+from noderotation.simulator.verdict.history import Object
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import GOOD, POOL, HistoryBuilder, Step, also, history_of
 

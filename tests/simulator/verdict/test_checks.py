@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.verdict.case import CORDON, DO_NOT_DISRUPT, Case, OperatorMark
-from simulator.verdict.checks import (
+from noderotation.simulator.verdict.case import CORDON, DO_NOT_DISRUPT, Case, OperatorMark
+from noderotation.simulator.verdict.checks import (
     ALWAYS,
     AT_THE_END,
     IN_THEIR_TIME,
@@ -14,8 +14,8 @@ from simulator.verdict.checks import (
     complaints,
     judge,
 )
-from simulator.verdict.operators import forbidden_stay, operators_marks_kept
-from simulator.verdict.readability import readable
+from noderotation.simulator.verdict.operators import forbidden_stay, operators_marks_kept
+from noderotation.simulator.verdict.readability import readable
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.breaches import (
     also_cooling,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from simulator.verdict.case import Case
-from simulator.verdict.convergence import comes_to_rest
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.convergence import comes_to_rest
 from tests.simulator.verdict.histories import POOL, HistoryBuilder
 
 

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.demo.progress import Progress
-from simulator.verdict.case import Case, Check
-from simulator.verdict.lifecycle import (
+from noderotation.simulator.demo.progress import Progress
+from noderotation.simulator.verdict.case import Case, Check
+from noderotation.simulator.verdict.lifecycle import (
     marks_go_with_the_anchor,
     nothing_left,
     one_at_a_time,
     one_new_node_each,
     successor_first,
 )
-from simulator.verdict.order import cooldown_kept, earliest_first
-from simulator.verdict.queries import (
+from noderotation.simulator.verdict.order import cooldown_kept, earliest_first
+from noderotation.simulator.verdict.queries import (
     ANCHOR,
     CLOSED,
     DO_NOT_DISRUPT,
@@ -25,9 +25,9 @@ from simulator.verdict.queries import (
     REPAIR,
     lane_key,
 )
-from simulator.verdict.rotations import most_at_once, rotations
-from simulator.verdict.windows import inside_the_windows
-from simulator.verdict.workloads import one_rotation_per_workload, replacement_first
+from noderotation.simulator.verdict.rotations import most_at_once, rotations
+from noderotation.simulator.verdict.windows import inside_the_windows
+from noderotation.simulator.verdict.workloads import one_rotation_per_workload, replacement_first
 from tests.simulator.verdict.breaches import long_gone_night, older_one
 from tests.simulator.verdict.histories import (
     BEGIN,

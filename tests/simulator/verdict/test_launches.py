@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from simulator.verdict.history import Change
-from simulator.verdict.launches import excessive_launches
-from simulator.verdict.queries import CLOSED, POOL_LABEL
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.launches import excessive_launches
+from noderotation.simulator.verdict.queries import CLOSED, POOL_LABEL
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import POOL, HistoryBuilder, Step
 

@@ -7,9 +7,15 @@ from functools import partial
 
 import pytest
 
-from simulator.verdict.checks import ALWAYS, complaints, judge
-from simulator.verdict.moves import kept_after_a_return
-from simulator.verdict.queries import CLOSED, MOVE, POOL_LABEL, World, missing_successor
+from noderotation.simulator.verdict.checks import ALWAYS, complaints, judge
+from noderotation.simulator.verdict.moves import kept_after_a_return
+from noderotation.simulator.verdict.queries import (
+    CLOSED,
+    MOVE,
+    POOL_LABEL,
+    World,
+    missing_successor,
+)
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import POOL, HistoryBuilder, Step, condition, history_of
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.verdict.case import Case
-from simulator.verdict.history import Object
-from simulator.verdict.order import cooldown_kept, earliest_first
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.history import Object
+from noderotation.simulator.verdict.order import cooldown_kept, earliest_first
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import GOOD, POOL, HistoryBuilder, history_of
 

@@ -11,9 +11,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from simulator.verdict.checks import judge
-from simulator.verdict.history import Change, read, write
-from simulator.verdict.readability import readable
+from noderotation.simulator.verdict.checks import judge
+from noderotation.simulator.verdict.history import Change, read, write
+from noderotation.simulator.verdict.readability import readable
 from tests.simulator.verdict.histories import GOOD, POOL, history_of
 
 ANYTHING = st.recursive(

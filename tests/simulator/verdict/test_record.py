@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-from simulator.verdict.case import DO_NOT_DISRUPT, OperatorMark
-from simulator.verdict.history import Change, read, write
-from simulator.verdict.record import judge_record, read_record, write_record
+from noderotation.simulator.verdict.case import DO_NOT_DISRUPT, OperatorMark
+from noderotation.simulator.verdict.history import Change, read, write
+from noderotation.simulator.verdict.record import judge_record, read_record, write_record
 from tests.simulator.verdict.histories import GOOD, POOL, HistoryBuilder, history_of
 
 

@@ -6,13 +6,17 @@ import json
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
-from simulator.verdict.case import Case
-from simulator.verdict.history import Object
-from simulator.verdict.order import cooldown_kept, earliest_first
-from simulator.verdict.repairs import fails_because_of
-from simulator.verdict.windows import inside_the_windows
-from simulator.verdict.workloads import one_rotation_per_workload
+from noderotation.simulator.cluster.controllers.kubelets import (
+    OOM_AFTER,
+    READY_AFTER,
+    REJECTED_IMAGES,
+)
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.history import Object
+from noderotation.simulator.verdict.order import cooldown_kept, earliest_first
+from noderotation.simulator.verdict.repairs import fails_because_of
+from noderotation.simulator.verdict.windows import inside_the_windows
+from noderotation.simulator.verdict.workloads import one_rotation_per_workload
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import GOOD, POOL, HistoryBuilder, Step, history_of
 from tests.simulator.verdict.safety_histories import Story

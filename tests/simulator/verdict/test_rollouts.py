@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from simulator.verdict.case import Case
-from simulator.verdict.rollouts import one_rollout_each, tracking_ends
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.rollouts import one_rollout_each, tracking_ends
 from tests.simulator.verdict.histories import POOL, HistoryBuilder
 
 PREFIX = "graceful-drain.stonal.com/"

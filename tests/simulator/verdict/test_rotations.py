@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.verdict.history import Change, replay
-from simulator.verdict.rotations import medians, rotations
+from noderotation.simulator.verdict.history import Change, replay
+from noderotation.simulator.verdict.rotations import medians, rotations
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import GOOD, POOL, history_of, without
 

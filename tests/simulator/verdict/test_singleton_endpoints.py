@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from simulator.verdict.case import Case
-from simulator.verdict.checks import judge
-from simulator.verdict.singletons import ready_endpoint_remains
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import judge
+from noderotation.simulator.verdict.singletons import ready_endpoint_remains
 from tests.simulator.verdict.histories import POOL, HistoryBuilder
 from tests.simulator.verdict.singletons import (
     UNREADY,

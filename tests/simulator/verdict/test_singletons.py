@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.verdict.case import Case
-from simulator.verdict.checks import SINGLETONS, judge
-from simulator.verdict.history import Change, Object
-from simulator.verdict.singletons import ready_pod_remains, singletons_there
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import SINGLETONS, judge
+from noderotation.simulator.verdict.history import Change, Object
+from noderotation.simulator.verdict.singletons import ready_pod_remains, singletons_there
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import GOOD, POOL, HistoryBuilder
 from tests.simulator.verdict.singletons import (

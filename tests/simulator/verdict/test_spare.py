@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.verdict.case import Case
-from simulator.verdict.lifecycle import successor_first
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.lifecycle import successor_first
 from tests.simulator.verdict.histories import POOL, HistoryBuilder, anchored, beginning, machine
 
 

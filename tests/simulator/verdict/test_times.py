@@ -6,9 +6,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from simulator.verdict.history import Change
-from simulator.verdict.times import parse_duration, parse_time, wall_clock
-from simulator.verdict.windows import is_open, parse_clock
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.times import parse_duration, parse_time, wall_clock
+from noderotation.simulator.verdict.windows import is_open, parse_clock
 
 
 @pytest.mark.parametrize(

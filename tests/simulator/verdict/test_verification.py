@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from simulator.verdict.lifecycle import marks_go_with_the_anchor
-from simulator.verdict.verification import successor_stays_protected, verification_ends
+from noderotation.simulator.verdict.lifecycle import marks_go_with_the_anchor
+from noderotation.simulator.verdict.verification import successor_stays_protected, verification_ends
 from tests.simulator.verdict.histories import FROZEN, POOL, condition
 from tests.simulator.verdict.safety_histories import Story
 

@@ -20,7 +20,7 @@ from hooks.cluster import transport
 from hooks.cluster.connection import JSON, Connection
 from hooks.settings import read_settings
 from hooks.wiring import build_hook_app, prepare_cluster
-from simulator.cluster.metacontroller.webhook import HttpTransport, Reply
+from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport, Reply
 from tests.scenarios.embedded_hooks import TOKEN
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.support.in_process import connect_to, response_of

@@ -15,9 +15,9 @@ from typing_extensions import override
 from hooks import names
 from hooks.cluster import transport
 from hooks.cluster.errors import Unavailable
-from simulator.cluster.errors import HookCallError
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.errors import HookCallError
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.objects import name_of
 from tests.scenarios.embedded_machines import PACE
 from tests.scenarios.stage import Object
 from tests.soak.lanes.direct import DirectStage, Replica

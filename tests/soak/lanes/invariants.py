@@ -8,23 +8,23 @@ from dataclasses import dataclass
 from typing_extensions import override
 
 from hooks import names
-from simulator.verdict.budgets import budgets_kept, is_sent_away
-from simulator.verdict.case import Case
-from simulator.verdict.checks import violations
-from simulator.verdict.convergence import comes_to_rest
-from simulator.verdict.history import Change, Moment, Object, replay
-from simulator.verdict.lifecycle import nothing_left, one_at_a_time, successor_first
-from simulator.verdict.moves import (
+from noderotation.simulator.verdict.budgets import budgets_kept, is_sent_away
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import violations
+from noderotation.simulator.verdict.convergence import comes_to_rest
+from noderotation.simulator.verdict.history import Change, Moment, Object, replay
+from noderotation.simulator.verdict.lifecycle import nothing_left, one_at_a_time, successor_first
+from noderotation.simulator.verdict.moves import (
     is_going_back,
     kept_after_a_return,
     moved_with_care,
     replaced_before_the_delete,
     successor_before_the_move,
 )
-from simulator.verdict.operators import forbidden_stay, operators_marks_kept
-from simulator.verdict.order import cooldown_kept
-from simulator.verdict.policies import specs_over
-from simulator.verdict.queries import (
+from noderotation.simulator.verdict.operators import forbidden_stay, operators_marks_kept
+from noderotation.simulator.verdict.order import cooldown_kept
+from noderotation.simulator.verdict.policies import specs_over
+from noderotation.simulator.verdict.queries import (
     DO_NOT_DISRUPT,
     MOVE,
     POOL_LABEL,
@@ -41,10 +41,14 @@ from simulator.verdict.queries import (
     node_of,
     record_in,
 )
-from simulator.verdict.recovery import Workload, pods_wanted, workload_of
-from simulator.verdict.shares import shares_are_kept
-from simulator.verdict.windows import inside_the_windows
-from simulator.verdict.workloads import one_rotation_per_workload, replacement_first, workloads_on
+from noderotation.simulator.verdict.recovery import Workload, pods_wanted, workload_of
+from noderotation.simulator.verdict.shares import shares_are_kept
+from noderotation.simulator.verdict.windows import inside_the_windows
+from noderotation.simulator.verdict.workloads import (
+    one_rotation_per_workload,
+    replacement_first,
+    workloads_on,
+)
 from tests.soak.lanes.operators import Operators
 
 

@@ -9,13 +9,13 @@ from typing import ClassVar
 from typing_extensions import override
 
 from hooks import names
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.controllers.leveltriggered import LevelTriggeredController
-from simulator.cluster.objects import name_of
-from simulator.cluster.store.kinds import NODES
-from simulator.verdict.queries import POOL_LABEL, anchors, annotation, record_in
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.store.kinds import NODES
+from noderotation.simulator.verdict.queries import POOL_LABEL, anchors, annotation, record_in
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object

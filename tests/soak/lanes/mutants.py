@@ -73,7 +73,7 @@ BROKEN_PROMISES = (
         "replacement_first",
         (
             Substitution(
-                "hooks/rotation/checks/replacements.py",
+                "hooks/rotation/checks/may_start/replacements.py",
                 "min(missing, key=lambda each: each.since, default=None)",
                 "None",
             ),

@@ -9,9 +9,9 @@ from random import Random
 from typing import TypeAlias
 
 from hooks import names
-from simulator.cluster.objects import name_of
-from simulator.verdict.case import CORDON, DO_NOT_DISRUPT, OperatorMark
-from simulator.verdict.queries import POOL_LABEL, SURGE_FOR, anchors, lane_key
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.case import CORDON, DO_NOT_DISRUPT, OperatorMark
+from noderotation.simulator.verdict.queries import POOL_LABEL, SURGE_FOR, anchors, lane_key
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.policies import ALWAYS_OPEN, closed_window, stamp

@@ -10,10 +10,10 @@ from random import Random
 from typing_extensions import override
 
 from hooks import names
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import name_of
-from simulator.verdict.launches import excessive_launches
-from simulator.verdict.queries import (
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.launches import excessive_launches
+from noderotation.simulator.verdict.queries import (
     MOVE,
     POOL_LABEL,
     STATE,

@@ -10,11 +10,11 @@ from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport
-from simulator.verdict.budgets import budgets_kept
-from simulator.verdict.case import Case
-from simulator.verdict.checks import violations
-from simulator.verdict.lifecycle import nothing_left
-from simulator.verdict.queries import has_condition, is_ready
+from noderotation.simulator.verdict.budgets import budgets_kept
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import violations
+from noderotation.simulator.verdict.lifecycle import nothing_left
+from noderotation.simulator.verdict.queries import has_condition, is_ready
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import Shape
 from tests.scenarios.usable import is_work

@@ -12,15 +12,15 @@ import pytest
 from typing_extensions import override
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.controllers.kubelets import STOP_AFTER
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.cluster.objects import name_of
-from simulator.demo.installation import SERVICE, drain_controller, webhook
-from simulator.hookserver import EvictionServer
-from simulator.verdict.lifecycle import one_new_node_each
-from simulator.verdict.queries import anchors, is_ready, verifications
-from simulator.verdict.rotations import most_at_once
+from noderotation.simulator.cluster.controller import Pace
+from noderotation.simulator.cluster.controllers.kubelets import STOP_AFTER
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.demo.installation import SERVICE, drain_controller, webhook
+from noderotation.simulator.hookserver import EvictionServer
+from noderotation.simulator.verdict.lifecycle import one_new_node_each
+from noderotation.simulator.verdict.queries import anchors, is_ready, verifications
+from noderotation.simulator.verdict.rotations import most_at_once
 from tests.scenarios.apps import begin_apps, budget_over, most_missing
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.embedded_stage import START

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
-from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
+from hooks.rotation.checks.may_start.pool_checks import SUSPEND_SETTING
 from hooks.rotation.context import View
 from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.blockers import HeldBy

@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.node_checks import claim_is_due
+from hooks.rotation.checks.may_start.node_checks import claim_is_due
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
 from hooks.rotation.model.durations import add_clamped

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.checks.guards import is_being_removed
+from hooks.rotation.checks.may_write.guards import is_being_removed
 from hooks.rotation.context import View
 from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.policy import Safety

@@ -6,7 +6,7 @@ import json
 import time
 
 from hooks import names
-from simulator.verdict.queries import annotation
+from noderotation.simulator.verdict.queries import annotation
 from tests.e2e.api import Object
 from tests.e2e.drain import shapes
 from tests.e2e.drain.scene import ADMITTED, DENIED, NEVER, Scene, node_of, restarted_at, uid

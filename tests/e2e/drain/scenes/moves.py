@@ -10,13 +10,13 @@ from datetime import UTC, datetime
 
 import requests
 
-from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import REJECTED_IMAGES
-from simulator.cluster.controllers.podstatus import is_pull_failing, is_rejected
-from simulator.cluster.objects import name_of
-from simulator.verdict.checks import ALWAYS, AT_THE_END, complaints
-from simulator.verdict.history import Change
-from simulator.verdict.queries import (
+from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
+from noderotation.simulator.cluster.controllers.kubelets import REJECTED_IMAGES
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing, is_rejected
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.verdict.checks import ALWAYS, AT_THE_END, complaints
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import (
     POOL_LABEL,
     RETURNS,
     SURGE_FOR,
@@ -25,7 +25,7 @@ from simulator.verdict.queries import (
     is_ready,
     verified_claims,
 )
-from simulator.verdict.singletons import ready_pod_remains
+from noderotation.simulator.verdict.singletons import ready_pod_remains
 from tests.e2e.api import Object
 from tests.e2e.drain.scene import Scene, node_of, restarted_at, uid
 from tests.e2e.drain.shapes import template, workload

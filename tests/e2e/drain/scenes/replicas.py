@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 
 import requests
 
-from simulator.verdict.queries import is_leaving, is_ready
+from noderotation.simulator.verdict.queries import is_leaving, is_ready
 from tests.e2e.api import Object
 from tests.e2e.drain.scene import LONGEST, Scene, node_of
 from tests.e2e.drain.shapes import SCENE, pace, template, workload

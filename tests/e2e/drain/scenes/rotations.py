@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from simulator.verdict.case import Case
-from simulator.verdict.checks import SINGLETONS, complaints, violations
-from simulator.verdict.history import Change
-from simulator.verdict.queries import ANCHOR, POOL_LABEL, annotation, verified_claims
-from simulator.verdict.singletons import ready_endpoint_remains, ready_pod_remains
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.checks import SINGLETONS, complaints, violations
+from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.queries import ANCHOR, POOL_LABEL, annotation, verified_claims
+from noderotation.simulator.verdict.singletons import ready_endpoint_remains, ready_pod_remains
 from tests.e2e.drain.scene import LONGEST, Scene, node_of, uid
 from tests.e2e.drain.scenes.drains import one_graceful_rollout
 from tests.e2e.drain.shapes import pace, service, template, workload

@@ -6,7 +6,7 @@ import time
 from typing import Any
 
 from hooks import names
-from simulator.verdict.queries import is_ready
+from noderotation.simulator.verdict.queries import is_ready
 from tests.e2e.drain.scene import ADMITTED, LONG, LONGEST, NEVER, Scene, node_of
 from tests.e2e.drain.shapes import SCENE, pace, rolling, template, workload
 from tests.e2e.drain.told import Told

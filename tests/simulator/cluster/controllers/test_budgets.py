@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.controllers.budgets import Budgets, covered
-from simulator.cluster.objects import Obj, name_of
-from simulator.cluster.store.kinds import (
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.budgets import Budgets, covered
+from noderotation.simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.store.kinds import (
     DEPLOYMENTS,
     PODDISRUPTIONBUDGETS,
     PODS,

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import CONFIGMAPS, DEPLOYMENTS, EVENTS
-from simulator.cluster.store.store import StoreEvent
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import CONFIGMAPS, DEPLOYMENTS, EVENTS
+from noderotation.simulator.cluster.store.store import StoreEvent
 from tests.simulator.cluster.controllers.worlds import World
 
 

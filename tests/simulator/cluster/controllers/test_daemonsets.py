@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from simulator.cluster.objects import Obj, name_of
-from simulator.cluster.store.kinds import DAEMONSETS, NODES, PODS
+from noderotation.simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.store.kinds import DAEMONSETS, NODES, PODS
 from tests.simulator.cluster.controllers.worlds import World
 
 

@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
-from simulator.cluster.objects import Obj, annotations_of, labels_of, name_of
-from simulator.cluster.store.kinds import DEPLOYMENTS, PODS, REPLICASETS, RESOURCEQUOTAS
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
+from noderotation.simulator.cluster.objects import Obj, annotations_of, labels_of, name_of
+from noderotation.simulator.cluster.store.kinds import (
+    DEPLOYMENTS,
+    PODS,
+    REPLICASETS,
+    RESOURCEQUOTAS,
+)
 from tests.simulator.cluster.controllers.worlds import World, at, restart, web_of
 
 REVISION = "deployment.kubernetes.io/revision"

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import DEPLOYMENTS
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import DEPLOYMENTS
 from tests.simulator.cluster.controllers.worlds import restart, web_of
 
 

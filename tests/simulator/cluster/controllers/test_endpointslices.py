@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import Obj, name_of, uid_of
-from simulator.cluster.store.kinds import DEPLOYMENTS, ENDPOINTSLICES, NODES, PODS, SERVICES
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.objects import Obj, name_of, uid_of
+from noderotation.simulator.cluster.store.kinds import (
+    DEPLOYMENTS,
+    ENDPOINTSLICES,
+    NODES,
+    PODS,
+    SERVICES,
+)
 from tests.simulator.cluster.controllers.worlds import World
 
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.controllers.eviction import REFUSAL, BudgetRefusal, evict
-from simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import DEPLOYMENTS, PODDISRUPTIONBUDGETS, PODS
+from noderotation.simulator.cluster.controllers.eviction import REFUSAL, BudgetRefusal, evict
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import DEPLOYMENTS, PODDISRUPTIONBUDGETS, PODS
 from tests.simulator.cluster.controllers.worlds import World, at, counts, guarded
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from simulator.cluster.controllers.garbagecollector import GarbageCollector
-from simulator.cluster.objects import Obj, uid_of
-from simulator.cluster.store.kinds import CONFIGMAPS, NODEPOOLS, NODES, PODS
+from noderotation.simulator.cluster.controllers.garbagecollector import GarbageCollector
+from noderotation.simulator.cluster.objects import Obj, uid_of
+from noderotation.simulator.cluster.store.kinds import CONFIGMAPS, NODEPOOLS, NODES, PODS
 from tests.simulator.cluster.controllers.worlds import World, at
 
 

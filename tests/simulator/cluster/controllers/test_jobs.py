@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from simulator.cluster.controllers.conditions import is_true
-from simulator.cluster.controllers.kubelets import READY_AFTER, RUN_FOR
-from simulator.cluster.objects import labels_of
-from simulator.cluster.store.kinds import JOBS, PODS
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, RUN_FOR
+from noderotation.simulator.cluster.objects import labels_of
+from noderotation.simulator.cluster.store.kinds import JOBS, PODS
 from tests.simulator.cluster.controllers.worlds import World, workload
 
 

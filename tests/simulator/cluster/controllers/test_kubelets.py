@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.controllers.images import MISSING_IMAGES, UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import (
+from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES, UNREACHABLE_REGISTRIES
+from noderotation.simulator.cluster.controllers.kubelets import (
     DEAD,
     KUBELET,
     OOM_AFTER,
@@ -13,8 +13,8 @@ from simulator.cluster.controllers.kubelets import (
     REJECTED_IMAGES,
     STOP_AFTER,
 )
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import NODES, PODS
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import NODES, PODS
 from tests.simulator.cluster.controllers.worlds import World, at
 
 

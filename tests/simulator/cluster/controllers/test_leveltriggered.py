@@ -10,12 +10,15 @@ from typing import ClassVar
 import pytest
 from typing_extensions import override
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.controllers.leveltriggered import LevelTriggeredController, varied
-from simulator.cluster.errors import ApiError
-from simulator.cluster.store.kinds import CONFIGMAPS, NODES, SECRETS
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controllers.leveltriggered import (
+    LevelTriggeredController,
+    varied,
+)
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.store.kinds import CONFIGMAPS, NODES, SECRETS
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.simulator.cluster.controllers.worlds import START
 
 

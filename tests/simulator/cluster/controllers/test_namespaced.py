@@ -7,12 +7,12 @@ from typing import ClassVar
 
 from typing_extensions import override
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.controllers.namespaced import NamespacedController
-from simulator.cluster.store.apierrors import not_found
-from simulator.cluster.store.kinds import CONFIGMAPS, NAMESPACES, SECRETS
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
+from noderotation.simulator.cluster.store.apierrors import not_found
+from noderotation.simulator.cluster.store.kinds import CONFIGMAPS, NAMESPACES, SECRETS
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.simulator.cluster.controllers.worlds import START
 
 

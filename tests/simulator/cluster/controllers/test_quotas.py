@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from simulator.cluster.store.kinds import PODS, RESOURCEQUOTAS
+from noderotation.simulator.cluster.store.kinds import PODS, RESOURCEQUOTAS
 from tests.simulator.cluster.controllers.worlds import World
 
 

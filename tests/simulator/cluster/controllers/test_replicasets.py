@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from simulator.cluster.controllers.replicasets import by_worth
-from simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.controllers.replicasets import by_worth
+from noderotation.simulator.cluster.objects import Obj, name_of
 from tests.simulator.cluster.controllers.worlds import at
 
 

@@ -6,8 +6,13 @@ from collections.abc import Mapping
 
 import pytest
 
-from simulator.cluster.controllers.intorstring import Fenceposts, IntOrPercent, fenceposts, scaled
-from simulator.cluster.controllers.rollout import (
+from noderotation.simulator.cluster.controllers.intorstring import (
+    Fenceposts,
+    IntOrPercent,
+    fenceposts,
+    scaled,
+)
+from noderotation.simulator.cluster.controllers.rollout import (
     Family,
     first_size,
     is_scaled,
@@ -15,7 +20,7 @@ from simulator.cluster.controllers.rollout import (
     rescaled,
     rolled,
 )
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj
 
 
 @pytest.mark.parametrize(

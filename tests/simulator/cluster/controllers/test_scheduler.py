@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from random import Random
 
-from simulator.cluster.controllers.scheduler import Scheduler
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import NODES, PODS, PRIORITYCLASSES
+from noderotation.simulator.cluster.controllers.scheduler import Scheduler
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import NODES, PODS, PRIORITYCLASSES
 from tests.simulator.cluster.controllers.worlds import World, at
 
 NO_CLAIMS = "no new claims to deallocate, preemption:"

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from simulator.cluster.controllers.kubelets import KUBELET, READY_AFTER, STOP_AFTER
-from simulator.cluster.objects import Obj, labels_of
-from simulator.cluster.store.kinds import NODES, PODS, STATEFULSETS
+from noderotation.simulator.cluster.controllers.kubelets import KUBELET, READY_AFTER, STOP_AFTER
+from noderotation.simulator.cluster.objects import Obj, labels_of
+from noderotation.simulator.cluster.store.kinds import NODES, PODS, STATEFULSETS
 from tests.simulator.cluster.controllers.worlds import World
 
 

@@ -7,12 +7,12 @@ from datetime import UTC, datetime, timedelta
 from random import Random
 from typing import Any
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.controller import Controller, Pace
-from simulator.cluster.controllers.builtin import builtin_controllers
-from simulator.cluster.objects import Obj, labels_of, name_of
-from simulator.cluster.store.kinds import (
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controller import Controller, Pace
+from noderotation.simulator.cluster.controllers.builtin import builtin_controllers
+from noderotation.simulator.cluster.objects import Obj, labels_of, name_of
+from noderotation.simulator.cluster.store.kinds import (
     DAEMONSETS,
     DEPLOYMENTS,
     NAMESPACES,
@@ -21,7 +21,7 @@ from simulator.cluster.store.kinds import (
     PODS,
     STATEFULSETS,
 )
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 START = datetime(2026, 11, 30, tzinfo=UTC)
 STEADY = Pace(pod_start=timedelta(seconds=4), pod_stop=timedelta(seconds=2), spread=0.0)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.httpapi import ApiServer
 from tests.simulator.cluster.httpapi.client import Client
 from tests.simulator.cluster.store.worlds import World
 

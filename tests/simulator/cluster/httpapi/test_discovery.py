@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from simulator.cluster.httpapi import ApiServer, evictions
+from noderotation.simulator.cluster.httpapi import ApiServer, evictions
 from tests.simulator.cluster.httpapi.client import Client
 from tests.simulator.cluster.store.worlds import World
 

@@ -19,13 +19,13 @@ from hooks.cluster.resources import NODECLAIMS, NODES, PODS
 from hooks.cluster.responses import Json
 from hooks.cluster.sweep import ControllerStillInstalled, SweepResult, sweep_all, sweep_stale
 from hooks.cluster.verbs import ApiClient
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.errors import ApiError
-from simulator.cluster.httpapi import ApiServer
-from simulator.cluster.metacontroller.clientgo.httpclient import HttpApiClient
-from simulator.cluster.objects import name_of
-from simulator.cluster.store import kinds
-from simulator.cluster.store.client import StoreClient
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.metacontroller.clientgo.httpclient import HttpApiClient
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.store import kinds
+from noderotation.simulator.cluster.store.client import StoreClient
 from tests.simulator.cluster.store.worlds import START, World, asking, bound, node, pod
 
 EVENT = {
@@ -208,7 +208,7 @@ def test_the_sweep_waits_for_the_end_of_the_controller(
         sweep_all(connection, names.NAMESPACE)
 
 
-# --- simulator.cluster.metacontroller ---
+# --- noderotation.simulator.cluster.metacontroller ---
 
 
 @pytest.fixture

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.httpapi import ApiServer, Call
-from simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
+from noderotation.simulator.cluster.httpapi import ApiServer, Call
+from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
 from tests.simulator.cluster.httpapi.client import Client
 from tests.simulator.cluster.store.worlds import World, bound, node, pod
 

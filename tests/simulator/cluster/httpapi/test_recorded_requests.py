@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 import requests
 
-from simulator.cluster.httpapi import ApiServer
-from simulator.cluster.store.kinds import NAMESPACES
+from noderotation.simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.store.kinds import NAMESPACES
 from tests.simulator.cluster.httpapi.conversation import exchanges, hold
 from tests.simulator.cluster.store.worlds import World
 

@@ -10,8 +10,8 @@ import threading
 import pytest
 import requests
 
-from simulator.cluster.httpapi import ApiServer
-from simulator.cluster.store.kinds import NODES
+from noderotation.simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.store.kinds import NODES
 from tests.simulator.cluster.httpapi.client import Client
 from tests.simulator.cluster.store.worlds import World, node
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import requests
 
-from simulator.cluster.httpapi import ApiServer, SubresourceCall, evictions
-from simulator.cluster.httpapi.bodies import success
-from simulator.cluster.httpapi.httpserver import Answer
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import PODS
+from noderotation.simulator.cluster.httpapi import ApiServer, SubresourceCall, evictions
+from noderotation.simulator.cluster.httpapi.bodies import success
+from noderotation.simulator.cluster.httpapi.httpserver import Answer
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import PODS
 from tests.simulator.cluster.httpapi.client import PODS_PATH, Client
 from tests.simulator.cluster.store.worlds import World, pod
 

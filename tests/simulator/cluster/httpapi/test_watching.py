@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from simulator.cluster.store.kinds import NODES, PODS
+from noderotation.simulator.cluster.store.kinds import NODES, PODS
 from tests.simulator.cluster.httpapi.client import Client
 from tests.simulator.cluster.store.worlds import World, bound, node, pod
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import CONFIGMAPS, EVENTS, NODECLAIMS, NODES, PODS
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import CONFIGMAPS, EVENTS, NODECLAIMS, NODES, PODS
 from tests.simulator.cluster.httpapi.client import (
     CLAIM,
     JSON_PATCH,

@@ -10,16 +10,22 @@ from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from random import Random
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.controller import Controller, Pace
-from simulator.cluster.controllers.builtin import builtin_controllers
-from simulator.cluster.controllers.eviction import evict
-from simulator.cluster.karpenter import Karpenter
-from simulator.cluster.karpenter.instancetypes import Catalogue
-from simulator.cluster.karpenter.node.evictions import EvictionCall
-from simulator.cluster.objects import Obj, is_terminating, labels_of, name_of, namespace_of
-from simulator.cluster.store.kinds import (
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controller import Controller, Pace
+from noderotation.simulator.cluster.controllers.builtin import builtin_controllers
+from noderotation.simulator.cluster.controllers.eviction import evict
+from noderotation.simulator.cluster.karpenter import Karpenter
+from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue
+from noderotation.simulator.cluster.karpenter.node.evictions import EvictionCall
+from noderotation.simulator.cluster.objects import (
+    Obj,
+    is_terminating,
+    labels_of,
+    name_of,
+    namespace_of,
+)
+from noderotation.simulator.cluster.store.kinds import (
     DAEMONSETS,
     DEPLOYMENTS,
     KWOKNODECLASSES,
@@ -30,7 +36,7 @@ from simulator.cluster.store.kinds import (
     PODDISRUPTIONBUDGETS,
     PODS,
 )
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 START = datetime(2026, 11, 29, 19, 52, tzinfo=UTC)
 STEADY = Pace(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
-from simulator.cluster.karpenter.conditions import OF_CLAIMS, Conditions
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.karpenter.conditions import OF_CLAIMS, Conditions
+from noderotation.simulator.cluster.objects import Obj
 
 CREATED = datetime(2026, 11, 29, 19, 58, tzinfo=UTC)
 LATER = CREATED + timedelta(seconds=5)

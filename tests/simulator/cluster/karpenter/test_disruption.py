@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from simulator.cluster.objects import Obj, is_terminating, labels_of, name_of
-from simulator.cluster.store.kinds import KWOKNODECLASSES, NODES, PODS
+from noderotation.simulator.cluster.objects import Obj, is_terminating, labels_of, name_of
+from noderotation.simulator.cluster.store.kinds import KWOKNODECLASSES, NODES, PODS
 from tests.simulator.cluster.karpenter.cluster import START, Cluster, said, taints, within
 
 CONSOLIDATE = {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "1m"}

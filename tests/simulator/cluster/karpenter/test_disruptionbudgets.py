@@ -6,8 +6,12 @@ from datetime import UTC, datetime
 
 import pytest
 
-from simulator.cluster.karpenter.disruption.budgets import UNBOUNDED, allowed, next_change
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.karpenter.disruption.budgets import (
+    UNBOUNDED,
+    allowed,
+    next_change,
+)
+from noderotation.simulator.cluster.objects import Obj
 
 NOON = datetime(2026, 11, 30, 12, 0, tzinfo=UTC)
 OFFICE_HOURS: Obj = {"nodes": "0", "schedule": "0 9 * * mon-fri", "duration": "8h"}

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 
-from simulator.cluster.karpenter.node.drain import drain_step
-from simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.karpenter.node.drain import drain_step
+from noderotation.simulator.cluster.objects import Obj, name_of
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 

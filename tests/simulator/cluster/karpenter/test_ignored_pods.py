@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from simulator.cluster.karpenter.names import POOL
-from simulator.cluster.scheduling.nodeaffinity import matches_node, preferred_terms
+from noderotation.simulator.cluster.karpenter.names import POOL
+from noderotation.simulator.cluster.scheduling.nodeaffinity import matches_node, preferred_terms
 from tests.manifest_files import EVICTION, HOOKS, metacontroller_affinity, pod
 from tests.simulator.cluster.karpenter.cluster import Cluster, within
 

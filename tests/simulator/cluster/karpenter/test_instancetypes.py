@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from simulator.cluster.karpenter.instancetypes import instance_type, kwok_catalogue
-from simulator.cluster.karpenter.quantities import resource_list
+from noderotation.simulator.cluster.karpenter.instancetypes import instance_type, kwok_catalogue
+from noderotation.simulator.cluster.karpenter.quantities import resource_list
 
 
 def test_there_are_twelve_sizes_of_three_families_for_two_architectures_and_systems() -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from simulator.cluster.karpenter.instancetypes import kwok_catalogue
-from simulator.cluster.objects import labels_of, name_of
-from simulator.cluster.store.kinds import NODEPOOLS, NODES
+from noderotation.simulator.cluster.karpenter.instancetypes import kwok_catalogue
+from noderotation.simulator.cluster.objects import labels_of, name_of
+from noderotation.simulator.cluster.store.kinds import NODEPOOLS, NODES
 from tests.simulator.cluster.karpenter.cluster import Cluster, said, taints
 
 AGENT = {"key": "agent.example.com/starting", "effect": "NoSchedule"}

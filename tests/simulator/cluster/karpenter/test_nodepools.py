@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from simulator.cluster.objects import annotations_of
-from simulator.cluster.store.kinds import KWOKNODECLASSES, NODEPOOLS
+from noderotation.simulator.cluster.objects import annotations_of
+from noderotation.simulator.cluster.store.kinds import KWOKNODECLASSES, NODEPOOLS
 from tests.simulator.cluster.karpenter.cluster import Cluster, said, within
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.karpenter.instancetypes import Catalogue, instance_type
-from simulator.cluster.karpenter.provisioning.offers import (
+from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue, instance_type
+from noderotation.simulator.cluster.karpenter.provisioning.offers import (
     cheapest_first,
     offers_for,
     requirements_from,
 )
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj
 
 CPU = "karpenter.kwok.sh/instance-cpu"
 ZONE = "topology.kubernetes.io/zone"

@@ -7,14 +7,14 @@ from typing import Any
 
 import pytest
 
-from simulator.cluster.karpenter.pods import (
+from noderotation.simulator.cluster.karpenter.pods import (
     BudgetLimits,
     eviction_cost,
     is_protected,
     is_provisionable,
     is_reschedulable,
 )
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 REFUSED = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}

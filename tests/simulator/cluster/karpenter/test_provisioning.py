@@ -7,9 +7,9 @@ from datetime import timedelta
 
 import pytest
 
-from simulator.cluster.karpenter.instancetypes import instance_type, kwok_catalogue
-from simulator.cluster.objects import labels_of, name_of
-from simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS, PODS
+from noderotation.simulator.cluster.karpenter.instancetypes import instance_type, kwok_catalogue
+from noderotation.simulator.cluster.objects import labels_of, name_of
+from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS, PODS
 from tests.simulator.cluster.karpenter.cluster import START, STEADY, Cluster, said, within
 
 ZONE = "topology.kubernetes.io/zone"

@@ -10,9 +10,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from simulator.cluster.objects import Obj, name_of
-from simulator.cluster.store.identity import copied
-from simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS, NODES
+from noderotation.simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.store.identity import copied
+from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS, NODES
 from tests.simulator.cluster.karpenter.cluster import Cluster
 
 RECORDED = Path(__file__).parents[3] / "fixtures/recorded/rotation-with-pdb-blocked-drain.jsonl.gz"

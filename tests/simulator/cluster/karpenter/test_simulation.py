@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from simulator.cluster.karpenter.instancetypes import Catalogue, instance_type
-from simulator.cluster.karpenter.provisioning.claimplan import Template
-from simulator.cluster.karpenter.provisioning.simulation import Plan, Simulation
-from simulator.cluster.karpenter.view import Machine
-from simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue, instance_type
+from noderotation.simulator.cluster.karpenter.provisioning.claimplan import Template
+from noderotation.simulator.cluster.karpenter.provisioning.simulation import Plan, Simulation
+from noderotation.simulator.cluster.karpenter.view import Machine
+from noderotation.simulator.cluster.objects import Obj, name_of
 from tests.simulator.cluster.karpenter.cluster import pod as pod_of
 from tests.simulator.cluster.karpenter.cluster import pool as pool_of
 from tests.simulator.cluster.karpenter.cluster import within

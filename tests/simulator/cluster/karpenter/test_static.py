@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from simulator.cluster.objects import is_terminating, name_of
+from noderotation.simulator.cluster.objects import is_terminating, name_of
 from tests.simulator.cluster.karpenter.cluster import Cluster
 
 

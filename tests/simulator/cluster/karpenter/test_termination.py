@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import Obj, is_terminating, name_of
-from simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS, NODES, PODS
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of
+from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS, NODES, PODS
 from tests.simulator.cluster.karpenter.cluster import Cluster, of_app, said, taints
 
 PROTECTED = {"karpenter.sh/do-not-disrupt": "true"}

@@ -9,10 +9,10 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from simulator.cluster.metacontroller.hooks import SECRETS
-from simulator.cluster.metacontroller.kinds import CONTROLLERS
-from simulator.cluster.metacontroller.manager import ControllerManager
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.metacontroller.hooks import SECRETS
+from noderotation.simulator.cluster.metacontroller.kinds import CONTROLLERS
+from noderotation.simulator.cluster.metacontroller.manager import ControllerManager
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.loopback import Received, Sent, serving
 from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import (

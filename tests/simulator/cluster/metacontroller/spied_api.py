@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 
 from typing_extensions import override
 
-from simulator.cluster.apiclient import Listing, Resource, WatchEvent
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import Obj, name_of, namespace_of, uid_of
-from simulator.cluster.store.client import StoreClient, StoreWatch
-from simulator.cluster.store.identity import copied, uid_at
+from noderotation.simulator.cluster.apiclient import Listing, Resource, WatchEvent
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of, uid_of
+from noderotation.simulator.cluster.store.client import StoreClient, StoreWatch
+from noderotation.simulator.cluster.store.identity import copied, uid_at
 from tests.support.editable_store import EditableStore, Objects, key_of
 
 

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.errors import HookCallError
-from simulator.cluster.metacontroller.answers import (
+from noderotation.simulator.cluster.errors import HookCallError
+from noderotation.simulator.cluster.metacontroller.answers import (
     RelatedRule,
     SyncAnswer,
     decode_composite,
     decode_customize,
     decode_sync,
 )
-from simulator.cluster.selectors import Requirement, Selector
+from noderotation.simulator.cluster.selectors import Requirement, Selector
 
 EMPTY = SyncAnswer(labels={}, annotations={}, status=None, attachments=(), resync_after=0.0)
 POD = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}}

@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.world import (
     PODS,
     POOLS,

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from typing_extensions import override
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.errors import ApiError, HookCallError, InvalidControllerError
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.errors import ApiError, HookCallError, InvalidControllerError
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import (
     NODES_OF_POOL,

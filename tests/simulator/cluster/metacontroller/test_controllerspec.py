@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.errors import InvalidControllerError
-from simulator.cluster.metacontroller.controllerspec import (
+from noderotation.simulator.cluster.errors import InvalidControllerError
+from noderotation.simulator.cluster.metacontroller.controllerspec import (
     AttachmentRule,
     ControllerSpec,
     ParentRule,
     read_controller,
 )
-from simulator.cluster.metacontroller.webhookspec import SecretKey, WebhookSpec
-from simulator.cluster.objects import Obj
-from simulator.cluster.selectors import EVERYTHING, Requirement, Selector
+from noderotation.simulator.cluster.metacontroller.webhookspec import SecretKey, WebhookSpec
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.selectors import EVERYTHING, Requirement, Selector
 from tests.simulator.cluster.metacontroller.world import composite, controller
 
 HOOK = {"version": "v2", "webhook": {"url": "http://h/s"}}

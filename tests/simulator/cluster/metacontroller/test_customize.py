@@ -6,11 +6,11 @@ import json
 
 import pytest
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.errors import HookCallError
-from simulator.cluster.metacontroller.answers import decode_customize
-from simulator.cluster.metacontroller.customize import matches
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.errors import HookCallError
+from noderotation.simulator.cluster.metacontroller.answers import decode_customize
+from noderotation.simulator.cluster.metacontroller.customize import matches
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.world import (
     CONFIGMAPS,
     NODES,

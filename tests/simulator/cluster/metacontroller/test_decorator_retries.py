@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.errors import ApiError, HookCallError
-from simulator.cluster.metacontroller.webhook import Reply
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.errors import ApiError, HookCallError
+from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.world import (
     NODES_OF_POOL,
     FakeHook,

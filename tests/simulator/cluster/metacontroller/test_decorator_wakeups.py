@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.errors import HookCallError
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.errors import HookCallError
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.world import (
     APPS,
     NODES,

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.errors import ApiError, UnknownResourceError
-from simulator.cluster.metacontroller.clientgo.discovery import Discovery
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.errors import ApiError, UnknownResourceError
+from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
 from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import PODS, SERVED
 

@@ -6,9 +6,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from simulator.cluster.errors import ApiError
-from simulator.cluster.metacontroller.clientgo.events import EventRecorder
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.metacontroller.clientgo.events import EventRecorder
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import EVENTS, SERVED
 

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from simulator.cluster.apiclient import Resource, WatchEvent
-from simulator.cluster.errors import ApiError
-from simulator.cluster.metacontroller.clientgo.httpclient import HttpApiClient
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.apiclient import Resource, WatchEvent
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.metacontroller.clientgo.httpclient import HttpApiClient
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.loopback import Received, Sent, serving
 from tests.simulator.cluster.metacontroller.world import PODS
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.apiclient import WatchEvent
-from simulator.cluster.metacontroller.clientgo.informer import Informer
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.apiclient import WatchEvent
+from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.world import NODES, PODS, node, pod
 
 Told = list[tuple[Obj | None, Obj | None]]

@@ -8,11 +8,11 @@ import time
 
 import pytest
 
-from simulator.cluster.apiclient import Listing, Resource
-from simulator.cluster.errors import ApiError
-from simulator.cluster.metacontroller.hooks import SECRETS
-from simulator.cluster.metacontroller.kinds import CONTROLLERS, DECORATORS
-from simulator.cluster.metacontroller.manager import ControllerManager
+from noderotation.simulator.cluster.apiclient import Listing, Resource
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.metacontroller.hooks import SECRETS
+from noderotation.simulator.cluster.metacontroller.kinds import CONTROLLERS, DECORATORS
+from noderotation.simulator.cluster.metacontroller.manager import ControllerManager
 from tests.simulator.cluster.metacontroller.running import running, secret
 from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import (

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.world import (
     CONFIGMAPS,
     FakeHook,

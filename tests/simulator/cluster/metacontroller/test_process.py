@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from simulator.cluster.metacontroller.__main__ import main
+from noderotation.simulator.cluster.metacontroller.__main__ import main
 from tests.simulator.cluster.metacontroller.loopback import Received, Sent, serving
 
 

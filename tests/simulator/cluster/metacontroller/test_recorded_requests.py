@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import PRIORITYCLASSES
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.kinds import PRIORITYCLASSES
 from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import APPS, EVENTS, NODES, PODS, FakeHook, World
 

@@ -9,11 +9,11 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.metacontroller.stepped import SteppedMetacontroller
-from simulator.cluster.objects import Obj
-from simulator.cluster.store import kinds
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.metacontroller.stepped import SteppedMetacontroller
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store import kinds
+from noderotation.simulator.cluster.store.store import ObjectStore
 from tests.simulator.cluster.metacontroller.loopback import Received, Sent, serving
 
 START = datetime(2026, 1, 1, tzinfo=UTC)

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 
-from simulator.cluster.metacontroller.clientgo.threads import ThreadGroup
+from noderotation.simulator.cluster.metacontroller.clientgo.threads import ThreadGroup
 
 
 def test_who_waits_for_the_group_while_a_thread_is_about_to_start_waits_for_that_one_too(

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from simulator.cluster.errors import HookCallError, StoppedError, TooManyRequestsError
-from simulator.cluster.metacontroller.answers import decode_sync
-from simulator.cluster.metacontroller.webhook import Hook, HttpTransport, Reply
+from noderotation.simulator.cluster.errors import HookCallError, StoppedError, TooManyRequestsError
+from noderotation.simulator.cluster.metacontroller.answers import decode_sync
+from noderotation.simulator.cluster.metacontroller.webhook import Hook, HttpTransport, Reply
 from tests.simulator.cluster.metacontroller.loopback import Received, Sent, serving
 from tests.simulator.cluster.metacontroller.world import World, pool
 

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from simulator.cluster.metacontroller.clientgo.workqueue import WorkQueue
+from noderotation.simulator.cluster.metacontroller.clientgo.workqueue import WorkQueue
 
 
 class Clock:

@@ -6,17 +6,21 @@ import json
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.errors import HookCallError
-from simulator.cluster.metacontroller.answers import decode_composite, decode_customize, decode_sync
-from simulator.cluster.metacontroller.clientgo.discovery import Discovery
-from simulator.cluster.metacontroller.clientgo.events import EventRecorder
-from simulator.cluster.metacontroller.clientgo.informer import Handler, Informer
-from simulator.cluster.metacontroller.controllerspec import read_controller
-from simulator.cluster.metacontroller.kinds import engine
-from simulator.cluster.metacontroller.syncloop import ControllerContext, Hooks
-from simulator.cluster.metacontroller.webhook import Hook, Reply, Transport
-from simulator.cluster.objects import Obj, metadata_of
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.errors import HookCallError
+from noderotation.simulator.cluster.metacontroller.answers import (
+    decode_composite,
+    decode_customize,
+    decode_sync,
+)
+from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
+from noderotation.simulator.cluster.metacontroller.clientgo.events import EventRecorder
+from noderotation.simulator.cluster.metacontroller.clientgo.informer import Handler, Informer
+from noderotation.simulator.cluster.metacontroller.controllerspec import read_controller
+from noderotation.simulator.cluster.metacontroller.kinds import engine
+from noderotation.simulator.cluster.metacontroller.syncloop import ControllerContext, Hooks
+from noderotation.simulator.cluster.metacontroller.webhook import Hook, Reply, Transport
+from noderotation.simulator.cluster.objects import Obj, metadata_of
 from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 
 POOLS = Resource("toy.io/v1", "pools", "Pool", namespaced=False, has_status=True)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.scheduling.resources import amounts_of
-from simulator.cluster.scheduling.snapshot import Place
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.scheduling.resources import amounts_of
+from noderotation.simulator.cluster.scheduling.snapshot import Place
 
 ZONE, HOST = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 

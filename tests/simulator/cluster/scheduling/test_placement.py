@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.scheduling.placement import FitResult, Fitting, refusal, unavailable
-from simulator.cluster.scheduling.resources import amounts_of
-from simulator.cluster.scheduling.snapshot import Place, Snapshot, place_of
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.scheduling.placement import (
+    FitResult,
+    Fitting,
+    refusal,
+    unavailable,
+)
+from noderotation.simulator.cluster.scheduling.resources import amounts_of
+from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot, place_of
 from tests.simulator.cluster.scheduling.places import (
     ZONE,
     expression,

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.scheduling.hostports import PORTS_TAKEN
-from simulator.cluster.scheduling.placement import refusal
-from simulator.cluster.scheduling.snapshot import Snapshot
-from simulator.cluster.scheduling.volumes import OUT_OF_REACH, TOO_MANY_VOLUMES, Volumes
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.scheduling.hostports import PORTS_TAKEN
+from noderotation.simulator.cluster.scheduling.placement import refusal
+from noderotation.simulator.cluster.scheduling.snapshot import Snapshot
+from noderotation.simulator.cluster.scheduling.volumes import (
+    OUT_OF_REACH,
+    TOO_MANY_VOLUMES,
+    Volumes,
+)
 from tests.simulator.cluster.scheduling.places import ZONE, expression, place, pod
 
 

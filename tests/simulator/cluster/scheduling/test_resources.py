@@ -6,8 +6,8 @@ from decimal import Decimal
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.scheduling.resources import (
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.scheduling.resources import (
     add,
     fits,
     format_quantity,

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.scheduling.scoring import best
-from simulator.cluster.scheduling.snapshot import Snapshot
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.scheduling.scoring import best
+from noderotation.simulator.cluster.scheduling.snapshot import Snapshot
 from tests.simulator.cluster.scheduling.places import (
     HOST,
     ZONE,

@@ -6,12 +6,18 @@ import threading
 
 import pytest
 
-from simulator.cluster.apiclient import Resource, WatchEvent
-from simulator.cluster.objects import name_of
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.client import StoreClient
-from simulator.cluster.store.eventconversion import NEW_EVENTS
-from simulator.cluster.store.kinds import DEPLOYMENTS, NODECLAIMS, NODEPOOLS, NODES, PODS
+from noderotation.simulator.cluster.apiclient import Resource, WatchEvent
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.client import StoreClient
+from noderotation.simulator.cluster.store.eventconversion import NEW_EVENTS
+from noderotation.simulator.cluster.store.kinds import (
+    DEPLOYMENTS,
+    NODECLAIMS,
+    NODEPOOLS,
+    NODES,
+    PODS,
+)
 from tests.simulator.cluster.store.worlds import World, node, pod
 
 

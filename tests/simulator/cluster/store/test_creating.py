@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 import yaml
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.objects import Obj
-from simulator.cluster.store import kinds
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.defaults import SPECS
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store import kinds
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.defaults import SPECS
 from tests.simulator.cluster.store.worlds import World, node, pod, told
 
 ROOT = Path(__file__).parents[4]

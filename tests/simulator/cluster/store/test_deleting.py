@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from simulator.cluster.objects import Obj, name_of
-from simulator.cluster.store import kinds
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.store import StoreEvent
+from noderotation.simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.store import kinds
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.store import StoreEvent
 from tests.simulator.cluster.store.worlds import (
     JSON_PATCH,
     World,

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.client import StoreClient
-from simulator.cluster.store.eventconversion import NEW_EVENTS
-from simulator.cluster.store.kinds import EVENTS
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.client import StoreClient
+from noderotation.simulator.cluster.store.eventconversion import NEW_EVENTS
+from noderotation.simulator.cluster.store.kinds import EVENTS
 from tests.simulator.cluster.store.worlds import World, fields_of
 
 NEW: Obj = {

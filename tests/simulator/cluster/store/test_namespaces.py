@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import CONFIGMAPS, NAMESPACES, PODS
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import CONFIGMAPS, NAMESPACES, PODS
 from tests.simulator.cluster.store.worlds import World, bound, pod, told
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import NODES
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import NODES
 from tests.simulator.cluster.store.worlds import World, fields_of, node
 
 

@@ -6,10 +6,10 @@ import copy
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import CONFIGMAPS, DEPLOYMENTS, NODECLAIMS, NODES
-from simulator.cluster.store.patching import APPLY_PATCH, STRATEGIC_PATCH
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import CONFIGMAPS, DEPLOYMENTS, NODECLAIMS, NODES
+from noderotation.simulator.cluster.store.patching import APPLY_PATCH, STRATEGIC_PATCH
 from tests.simulator.cluster.store.worlds import JSON_PATCH, MERGE_PATCH, World, node, told
 
 BARE = (422, "Invalid", "the server rejected our request due to an error in our request")

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import PODS, PRIORITYCLASSES
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import PODS, PRIORITYCLASSES
 from tests.simulator.cluster.store.worlds import World, asking, fields_of, pod, told
 
 GPU = "example.com/gpu"

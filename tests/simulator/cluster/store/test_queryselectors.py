@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import EVENTS, NODECLAIMS, NODES, PODS
-from simulator.cluster.store.queryselectors import matcher_from, parse_labels
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import EVENTS, NODECLAIMS, NODES, PODS
+from noderotation.simulator.cluster.store.queryselectors import matcher_from, parse_labels
 
 
 @pytest.mark.parametrize(

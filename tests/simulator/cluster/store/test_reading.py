@@ -6,10 +6,10 @@ import threading
 
 import pytest
 
-from simulator.cluster.apiclient import Resource
-from simulator.cluster.objects import name_of
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
 from tests.simulator.cluster.store.worlds import START, World, node, pod, told
 
 

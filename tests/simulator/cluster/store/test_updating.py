@@ -6,9 +6,9 @@ from datetime import timedelta
 
 import pytest
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import (
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import (
     DEPLOYMENTS,
     NODECLAIMS,
     NODEPOOLS,

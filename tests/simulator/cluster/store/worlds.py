@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.objects import Obj, name_of
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import SERVED
-from simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.objects import Obj, name_of
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import SERVED
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 START = datetime(2026, 11, 1, 12, 0, tzinfo=UTC)
 JSON_PATCH = "application/json-patch+json"

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from simulator.cluster.objects import Obj
-from simulator.cluster.webhooks.request import AdmissionRequest, Group
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.webhooks.request import AdmissionRequest, Group
 from tests.simulator.cluster.metacontroller.loopback import Received, Sent, serving
 
 SERVICE = ("ours", "hook", 443)

@@ -6,12 +6,12 @@ from dataclasses import asdict
 
 import pytest
 
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import Obj
-from simulator.cluster.selectors import EVERYTHING
-from simulator.cluster.store.kinds import NAMESPACES, VALIDATINGWEBHOOKCONFIGURATIONS
-from simulator.cluster.webhooks.configurations import Service, webhooks_about
-from simulator.cluster.webhooks.request import AdmissionRequest, Group
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.selectors import EVERYTHING
+from noderotation.simulator.cluster.store.kinds import NAMESPACES, VALIDATINGWEBHOOKCONFIGURATIONS
+from noderotation.simulator.cluster.webhooks.configurations import Service, webhooks_about
+from noderotation.simulator.cluster.webhooks.request import AdmissionRequest, Group
 from tests.simulator.cluster.store.worlds import World
 from tests.simulator.cluster.webhooks.hooks import configuration, eviction, webhook
 

@@ -8,11 +8,11 @@ import threading
 import pytest
 from typing_extensions import override
 
-from simulator.cluster.errors import ApiError
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.apierrors import RefusedError
-from simulator.cluster.store.kinds import VALIDATINGWEBHOOKCONFIGURATIONS
-from simulator.cluster.webhooks import Dispatcher, Services
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.kinds import VALIDATINGWEBHOOKCONFIGURATIONS
+from noderotation.simulator.cluster.webhooks import Dispatcher, Services
 from tests.simulator.cluster.metacontroller.loopback import Received, Sent, serving
 from tests.simulator.cluster.store.worlds import World, told
 from tests.simulator.cluster.webhooks.hooks import SERVICE, asked, configuration, eviction
@@ -124,7 +124,7 @@ class Listening(logging.Handler):
 
 def failing(services: Services, **fields: object) -> tuple[str, str]:
     handler = Listening()
-    log = logging.getLogger("simulator.cluster.webhooks.dispatcher")
+    log = logging.getLogger("noderotation.simulator.cluster.webhooks.dispatcher")
     log.addHandler(handler)
     try:
         assert dispatcher(services, configuration("h", **fields)).check(eviction()) == ()

@@ -11,21 +11,21 @@ from typing import NamedTuple
 
 import pytest
 
-from simulator.cluster.clock import VirtualClock
-from simulator.cluster.controllers.eviction import REFUSAL, BudgetRefusal
-from simulator.cluster.embedded import EmbeddedCluster
-from simulator.cluster.errors import ApiError
-from simulator.cluster.httpapi import ApiServer
-from simulator.cluster.objects import Obj, is_terminating
-from simulator.cluster.store.kinds import (
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controllers.eviction import REFUSAL, BudgetRefusal
+from noderotation.simulator.cluster.embedded import EmbeddedCluster
+from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.httpapi import ApiServer
+from noderotation.simulator.cluster.objects import Obj, is_terminating
+from noderotation.simulator.cluster.store.kinds import (
     NAMESPACES,
     NODES,
     PODDISRUPTIONBUDGETS,
     PODS,
     VALIDATINGWEBHOOKCONFIGURATIONS,
 )
-from simulator.cluster.store.store import ObjectStore
-from simulator.cluster.webhooks import Dispatcher, EvictionApi
+from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.webhooks import Dispatcher, EvictionApi
 from tests.simulator.cluster.httpapi.client import Client
 from tests.simulator.cluster.store.worlds import START, bound, node, pod
 from tests.simulator.cluster.webhooks.hooks import Answers, asked, configuration

@@ -1,0 +1,1 @@
+"""Decides whether a Pod may leave its node now, and what would block or harm it."""

@@ -1,0 +1,51 @@
+"""Says which other NodePools a sync must read, because its successors are there or may be launched there.
+
+Metacontroller's request has only the objects of one NodePool, and cannot depend on a policy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+
+from hooks.rotation.checks.may_start.successor_pools import selected_pools
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.windows import open_occurrence
+
+
+def pools_to_read(obs: Observation, all_pools: Callable[[], Iterable[Pool]]) -> list[Pool] | None:
+    """Return the other NodePools whose NodeClaims the sync needs, or None if it must read nothing."""
+    own = obs.pool
+    wanted = set(own.recorded_pools)
+    unsettled = [e for e in own.active_lanes if e.to_verify is None or not e.delete_decided]
+    if not wanted and not unsettled:
+        return None
+    policy = resolve_governance(obs.policies, own.labels).policy
+    if unsettled and policy is not None and policy.successor_pools is not None:
+        pools = list(all_pools())
+        wanted.update(pool.name for pool in selected_pools(policy, pools))
+    elif wanted and _needs_successors(obs, policy):
+        pools = list(all_pools())
+    else:
+        return None
+    return [pool for pool in pools if pool.name in wanted and pool.name != own.name]
+
+
+def _needs_successors(obs: Observation, policy: Policy | None) -> bool:
+    """Return whether the sync acts on the records that name other NodePools. The watch rests by day."""
+    own = obs.pool
+    if own.failures or own.last_verified or any(e.anchor or e.verifying for e in own.lanes):
+        return True
+    if any(each.pool for each in own.returns.moves):
+        return True
+    if policy is None:
+        return False
+    if open_occurrence(policy.windows, obs.now) or own.urgent_until(obs.now):
+        return True
+    if policy.drift_soak is None:
+        return False
+    # The soak counts from the successor's creation, which is before the rotation's end.
+    ends = (each.finished for each in own.watch.rotations if each.pool)
+    return any(obs.now - end <= policy.drift_soak for end in ends)

@@ -1,0 +1,235 @@
+"""The checks that decide whether a rotation may start, in one ordered list: :data:`START_CHECKS`.
+
+Each check returns a :class:`StartBlocker`, or None if the check passes. The checks run before a new rotation
+and before a retry, and the forecast runs the same list. The checks for a rotation that has already started
+are in :mod:`hooks.rotation.checks.may_write.pre_delete`.
+
+To add a check, write a function and add an entry to the list. For example, add ``PoolCheck(my_check)`` if the
+function examines the NodePool, or ``NodeCheck(my_check)`` if the function examines a Node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Final, Generic, TypeAlias, TypeVar
+
+from hooks.rotation.checks.may_start.candidate import Candidate, PoolSituation, Situation
+from hooks.rotation.checks.may_start.capacity_checks import (
+    annotations_have_room,
+    last_replacement_is_ready,
+    limits_allow_a_new_node,
+    no_rollback_in_progress,
+    pool_can_surge,
+)
+from hooks.rotation.checks.may_start.long_queue import no_unscheduled_pods_in_long_queue
+from hooks.rotation.checks.may_start.move_checks import move_is_permitted
+from hooks.rotation.checks.may_start.node_checks import (
+    claim_is_due,
+    claim_is_idle,
+    claim_is_ready,
+    drain_can_end,
+    drain_harms_no_pod,
+    moved_pods_are_healthy,
+    new_node_can_run_the_pods,
+    new_revision_has_soaked,
+    no_drift_probe_is_running,
+    node_exists,
+    node_is_ready,
+    not_a_successor,
+    not_in_another_lane,
+    not_opted_out,
+    primaries_can_fail_over,
+)
+from hooks.rotation.checks.may_start.pool_checks import (
+    cooldown_is_over,
+    failure_pause_is_over,
+    last_rotation_is_verified,
+    no_canary_is_running,
+    no_fatal_finding,
+    no_untracked_drain,
+    node_has_no_need_to_wait,
+    not_a_dry_run,
+    not_excluded,
+    not_frozen,
+    not_halted,
+    not_on_hold,
+    policy_not_suspended,
+    pool_is_ready,
+    records_are_valid,
+    server_not_suspended,
+    window_is_open,
+)
+from hooks.rotation.checks.may_start.retries import (
+    node_may_be_tried_again,
+    returns_allow_rotations,
+    workloads_may_be_tried_again,
+)
+from hooks.rotation.checks.may_start.workload_checks import (
+    no_earlier_deadline_waits,
+    no_other_size_awaits_a_node,
+    no_unscheduled_pods,
+    workloads_not_reserved,
+)
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.nodes import Claim
+
+_Function = TypeVar("_Function")
+
+
+@dataclass(frozen=True)
+class _Check(Generic[_Function]):
+    run: _Function
+
+
+# A rotation that deletes the old node before a new node exists must pass these checks again immediately
+# before the deletion.
+@dataclass(frozen=True)
+class PoolCheck(_Check[Callable[[PoolSituation], StartBlocker | None]]):
+    """A check of the NodePool and its policy. If the check fails, the NodePool starts no rotation."""
+
+    routine: bool = False
+    """Whether a failure is a normal wait, or is reported elsewhere, so that ``status.heldBy`` omits it."""
+    reopens: bool = False
+    """Whether a failure stops all rotations for so long that no Node stays closed for ``spec.jobs``."""
+
+
+class ClaimCheck(_Check[Callable[[Situation, Claim], StartBlocker | None]]):
+    """A check of one NodeClaim that makes no API call. If the check fails, the NodeClaim is not rotated."""
+
+
+# A failure is cached for a minute, so that the same Node is not read in every sync.
+class NodeCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
+    """A check of one Node and its Pods. If the check fails, the next node is considered for rotation."""
+
+
+# The result is never cached. These checks run in every sync, even if the Node's list of workloads comes
+# from an earlier sync.
+class WorkloadCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
+    """A check of whether the workloads on a Node may be disrupted now.
+
+    If the check fails, the next node is considered for rotation.
+    """
+
+
+# These checks run only once the Node's workloads are free, so they do not see the disruption that another
+# rotation causes. A failure is cached until the blocker's `until`.
+class HealthCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
+    """A check of whether a drain would harm the Node's Pods.
+
+    If the check fails, the next node is considered. The check runs again when the node has its last chance.
+    """
+
+
+# If such a check fails, no rotation starts and no other NodeClaim is tried. The exception is the reason
+# `NoHeadroom` (the NodePool's limits would be exceeded). A few more NodeClaims are then tried, because a
+# smaller node may fit.
+class CapacityCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
+    """A check of whether the NodePool can use a new node now, for example within its ``spec.limits``."""
+
+
+StartCheck: TypeAlias = (
+    PoolCheck | ClaimCheck | NodeCheck | WorkloadCheck | HealthCheck | CapacityCheck
+)
+
+
+# Keep the entries of one class together.
+START_CHECKS: Final[tuple[StartCheck, ...]] = (
+    PoolCheck(no_fatal_finding, routine=True, reopens=True),
+    PoolCheck(server_not_suspended, reopens=True),
+    PoolCheck(policy_not_suspended, reopens=True),
+    PoolCheck(records_are_valid, reopens=True),
+    PoolCheck(not_halted, reopens=True),
+    PoolCheck(not_frozen, reopens=True),
+    PoolCheck(not_on_hold, reopens=True),
+    PoolCheck(window_is_open, routine=True),
+    PoolCheck(not_excluded),
+    PoolCheck(no_untracked_drain, routine=True),
+    PoolCheck(cooldown_is_over, routine=True),
+    PoolCheck(last_rotation_is_verified, routine=True),
+    PoolCheck(no_canary_is_running, routine=True),
+    PoolCheck(failure_pause_is_over, routine=True),
+    PoolCheck(returns_allow_rotations),
+    PoolCheck(pool_is_ready),
+    # The dry run is the last check of the NodePool, because it reports what would start otherwise.
+    PoolCheck(not_a_dry_run, reopens=True),
+    ClaimCheck(not_in_another_lane),
+    ClaimCheck(claim_is_idle),
+    ClaimCheck(claim_is_ready),
+    ClaimCheck(claim_is_due),
+    ClaimCheck(node_has_no_need_to_wait),
+    ClaimCheck(node_may_be_tried_again),
+    ClaimCheck(new_revision_has_soaked),
+    ClaimCheck(move_is_permitted),
+    NodeCheck(node_exists),
+    NodeCheck(not_opted_out),
+    NodeCheck(node_is_ready),
+    NodeCheck(not_a_successor),
+    NodeCheck(new_node_can_run_the_pods),
+    NodeCheck(primaries_can_fail_over),
+    NodeCheck(drain_can_end),
+    NodeCheck(no_drift_probe_is_running),
+    WorkloadCheck(workloads_may_be_tried_again),
+    WorkloadCheck(workloads_not_reserved),
+    WorkloadCheck(no_earlier_deadline_waits),
+    WorkloadCheck(no_unscheduled_pods),
+    WorkloadCheck(no_other_size_awaits_a_node),
+    HealthCheck(no_unscheduled_pods_in_long_queue),
+    HealthCheck(drain_harms_no_pod),
+    CapacityCheck(pool_can_surge),
+    CapacityCheck(no_rollback_in_progress),
+    CapacityCheck(last_replacement_is_ready),
+    CapacityCheck(limits_allow_a_new_node),
+    CapacityCheck(annotations_have_room),
+    CapacityCheck(moved_pods_are_healthy),
+)
+"""All checks that a rotation must pass before it starts. The first check that fails is reported."""
+
+POOL_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, PoolCheck))
+CLAIM_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, ClaimCheck))
+NODE_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, NodeCheck))
+WORKLOAD_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, WorkloadCheck))
+HEALTH_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, HealthCheck))
+CAPACITY_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, CapacityCheck))
+CANDIDATE_CHECKS: Final = tuple(
+    c for c in START_CHECKS if not isinstance(c, PoolCheck | ClaimCheck)
+)
+
+
+def pool_blocker(
+    situation: PoolSituation, checks: Iterable[PoolCheck] = POOL_CHECKS
+) -> StartBlocker | None:
+    """Return the first reason why the NodePool cannot start a rotation, or None if all ``checks`` pass."""
+    for check in checks:
+        if (blocker := check.run(situation)) is not None:
+            return blocker
+    return None
+
+
+def claim_blocker(
+    situation: Situation, claim: Claim, checks: Iterable[ClaimCheck] = CLAIM_CHECKS
+) -> StartBlocker | None:
+    """Return the first reason why the NodeClaim cannot be rotated now, or None if all ``checks`` pass."""
+    for check in checks:
+        if (blocker := check.run(situation, claim)) is not None:
+            return blocker
+    return None
+
+
+def candidate_blocker(
+    candidate: Candidate, checks: Iterable[NodeCheck | WorkloadCheck | HealthCheck | CapacityCheck]
+) -> StartBlocker | None:
+    """Return the first reason why the node cannot be rotated now, or None if all ``checks`` pass."""
+    for check in checks:
+        if (blocker := check.run(candidate)) is not None:
+            return blocker
+    return None
+
+
+def start_blocker(candidate: Candidate) -> StartBlocker | None:
+    """Return the first reason why the candidate node's rotation cannot start, or None if it can start."""
+    return (
+        pool_blocker(candidate.situation)
+        or claim_blocker(candidate.situation, candidate.claim)
+        or candidate_blocker(candidate, CANDIDATE_CHECKS)
+    )

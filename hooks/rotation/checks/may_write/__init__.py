@@ -1,0 +1,1 @@
+"""Decides whether a dangerous write, such as the deletion of a NodeClaim, may be sent."""

@@ -1,0 +1,64 @@
+"""Find out whether other NodePools can provide a node's successor (``surge.successorNodePools``).
+
+The forecast does not predict which of them Karpenter chooses. A freeze ends by itself, so a frozen NodePool
+counts here, although the hook server cannot use it yet.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from datetime import datetime
+
+from hooks.rotation.checks.may_start.successor_pools import (
+    Policies,
+    choose_pools,
+    selected_pools,
+    why_unusable,
+)
+from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.moves import Returns
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import pods_with_volumes
+from hooks.rotation.move.fixes import can_be_avoided, superseded
+from hooks.rotation.policy.unrotatable import is_at_limit
+from noderotation.forecast.model.engine.fleet import Fleet
+
+
+def has_room_elsewhere(
+    policy: Policy, pool: Pool, policies: Policies, pools: Iterable[Pool]
+) -> bool:
+    """Return whether the policy selects another NodePool that can add a node, whatever the Pods need."""
+    if pool.static or pool.move_problem:
+        return False
+    for other in selected_pools(policy, pools):
+        if other.name == pool.name or why_unusable(other, policies, NEVER):
+            continue
+        if not is_at_limit(other):
+            return True
+    return False
+
+
+def pools_taking_over(fleet: Fleet, obs: Observation, policy: Policy, claim: Claim) -> list[Pool]:
+    """Return the other NodePools that suit the node's Pods, and have room for its successor."""
+    if policy.successor_pools is None or obs.pool.static:
+        return []
+    node = fleet.node(claim.node_name) or Node(claim.node_name)
+    pods = pods_with_volumes(fleet, claim.node_name)
+    choice = choose_pools(replace(obs, now=NEVER), fleet, policy, claim, node, pods)
+    return [pool for pool in choice if pool.name != obs.pool.name and not is_at_limit(pool)]
+
+
+def first_unfrozen(pools: Iterable[Pool], now: datetime) -> datetime | None:
+    """Return from when one of the NodePools is not frozen, or None if there are no NodePools."""
+    ends = (pool.freeze if isinstance(pool.freeze, datetime) else now for pool in pools)
+    return min(ends, default=None)
+
+
+def returns_at(pool: Pool, now: datetime) -> Returns:
+    """Return the NodePool's returns as :mod:`hooks.rotation.upkeep.returns` will have them at ``now``."""
+    moves = (superseded(e) if can_be_avoided(pool, e, now) else e for e in pool.returns.moves)
+    return Returns(tuple(moves))

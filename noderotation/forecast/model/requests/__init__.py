@@ -1,0 +1,1 @@
+"""Predicts what becomes of the nodes that a user asks to rotate."""

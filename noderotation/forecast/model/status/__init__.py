@@ -1,0 +1,1 @@
+"""Describes what each NodePool is doing now, and what it waits for."""

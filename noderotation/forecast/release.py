@@ -1,0 +1,62 @@
+"""Describe how noderotation was installed, so that advice can name the command that changes it."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from hooks import names
+from noderotation.forecast.ownership import HELM, RELEASE_NAMESPACE, manager_of, metadata_map
+
+HOOK_SERVER: Final = "noderotation-hooks"
+_CHART: Final = "build/chart"
+INSTALL_COMMAND: Final = (
+    f"helm install noderotation {_CHART} --namespace kube-system --wait"
+    ' --set image.repository="$IMAGE",recommended=true,metacontroller.install=true'
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Release:
+    """An installation of noderotation."""
+
+    server_namespace: str
+    manager: str
+    """The tool that has installed noderotation, or "" for plain manifests."""
+    name: str
+    """The name of the Helm release, or "" if there is none."""
+    namespace: str
+    """The namespace of Helm's record of the release."""
+
+    def upgrade_command(self, values: str = "") -> str:
+        """Return the command that upgrades with these values, or "" if the user does not run Helm."""
+        if self.manager != HELM or not self.name:
+            return ""
+        words = ["helm", "upgrade", self.name, _CHART, "--namespace", self.namespace, "--wait"]
+        # --reuse-values would also keep the defaults of an older chart.
+        words.append("--reset-then-reuse-values")
+        if values:
+            words += ["--set", values]
+        return shlex.join(words)
+
+    def advice(self, values: str, manifests: str) -> str:
+        """Return a sentence on how to set chart values, or to apply the equivalent folder of manifests."""
+        if command := self.upgrade_command(values):
+            return f"Run `{command}`."
+        if self.manager:
+            return f"Set {values} in the chart's values, or let {self.manager} apply {manifests}."
+        return f"Run `kubectl apply -k {manifests}`."
+
+
+def release_of(hook_server: Mapping[str, Any]) -> Release:
+    """Return the installation to which the Deployment of the hook server belongs."""
+    annotations = metadata_map(hook_server, "annotations")
+    namespace = str(hook_server["metadata"].get("namespace") or names.NAMESPACE)
+    return Release(
+        namespace,
+        manager_of(hook_server),
+        str(annotations.get(names.HELM_RELEASE_NAME) or ""),
+        str(annotations.get(RELEASE_NAMESPACE) or namespace),
+    )

@@ -1,0 +1,122 @@
+"""Recognize the disruption budgets that the user has added for noderotation, by hand or with ``suggest``.
+
+Such a budget has no name or owner, and may have reached the NodePool through Git. So it is recognized by its
+content. A budget that could have another purpose is not recognized.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from itertools import pairwise
+from typing import Final
+
+from hooks.rotation.disruption.budgets import (
+    DRIFT_BUDGET,
+    budget_for,
+    pauses_of,
+    without_drift_block,
+)
+from hooks.rotation.disruption.consolidation_pause import consolidation_pause, time_after_window
+from hooks.rotation.model.disruption import DEFAULT_BUDGETS, OWN_SPELLING, Disruption
+from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.parsed import ParsedDuration
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
+from hooks.rotation.policy.consolidation import ALWAYS
+from noderotation.forecast.recommended import RECOMMENDED_POLICY
+
+DRIFT_BLOCKS: Final = (DRIFT_BUDGET, DRIFT_BUDGET | {"nodes": "0%"})
+_QUARTER_HOUR: Final = timedelta(minutes=15)
+
+
+def static_pauses(pool: Pool, policy: Policy | None, now: datetime) -> list[object]:
+    """Return the user's budgets that pause consolidation for the NodePool's present policy.
+
+    After a change of the windows, the old pause is known only by its place: directly behind the drift block.
+    """
+    if policy is None:
+        return []
+    budgets = pool.disruption.of_user
+    advised = _advised_pauses(pool, [policy], now)
+    if current := [each for each in budgets if each in advised]:
+        return current
+    following = (after for before, after in pairwise(budgets) if before in DRIFT_BLOCKS)
+    return [each for each in following if _is_usual_pause(each, pool.termination_grace_period)]
+
+
+def _advised_pauses(pool: Pool, policies: Iterable[Policy], now: datetime) -> list[object]:
+    advised: list[object] = []
+    for policy in policies:
+        pause = consolidation_pause(policy, pool.termination_grace_period, Disruption(), now)
+        if pause is not None and ALWAYS not in pause.missing:
+            advised += pause.budgets
+    return advised
+
+
+def without(budgets: Iterable[object], removed: Iterable[object]) -> list[object]:
+    """Return the remaining budgets. With an empty list, Karpenter would replace all Drifted nodes at once."""
+    unwanted = list(removed)
+    kept = [each for each in budgets if each not in unwanted]
+    return kept or list(DEFAULT_BUDGETS if unwanted else ())
+
+
+@dataclass(frozen=True, slots=True)
+class Unblocking:
+    """A NodePool's disruption budgets without those that were added for noderotation."""
+
+    budgets: list[object]
+    removed: list[object]
+
+    @property
+    def other_blocks(self) -> list[object]:
+        """The remaining budgets that block drift at all times, along with other disruptions."""
+        return [each for each in self.budgets if list(without_drift_block([each])) != [each]]
+
+    @property
+    def other_pauses(self) -> list[object]:
+        """The remaining budgets that are written like a recommended pause of consolidation."""
+        return [each for each in self.budgets if _pause_length(each)]
+
+    @property
+    def unrecorded(self) -> list[object]:
+        """The remaining budgets that are spelled like the hook server's, whose record may have been lost."""
+        zeros = (e for e in self.budgets if isinstance(e, dict) and e.get("nodes") == "0")
+        return [each for each in zeros if str(each.get("duration")).endswith(OWN_SPELLING)]
+
+
+def unblocking_of(pool: Pool, policies: Iterable[Policy], now: datetime) -> Unblocking:
+    """Return what remains of a NodePool's budgets when noderotation is uninstalled."""
+    budgets = pool.disruption.budgets
+    unwanted = [
+        *(each.manifest for each in pool.disruption.own),
+        *DRIFT_BLOCKS,
+        *_advised_pauses(pool, policies, now),
+        *(each for each in budgets if _is_usual_pause(each, pool.termination_grace_period)),
+    ]
+    removed = [each for each in budgets if each in unwanted]
+    return Unblocking(without(budgets, removed), removed)
+
+
+def _is_usual_pause(budget: object, grace: ParsedDuration) -> bool:
+    """Return whether the budget is the pause for a policy that has been deleted, or has other hours now.
+
+    People choose round durations. A recommended pause has an odd one, such as 5h20m for a window of 4h.
+    """
+    length = _pause_length(budget)
+    if not length % _QUARTER_HOUR:
+        return False
+    for policy in (RECOMMENDED_POLICY, DEFAULT_POLICY):
+        window = length - time_after_window(policy, grace)
+        if window > ZERO and not window % _QUARTER_HOUR:
+            return True
+    return False
+
+
+def _pause_length(budget: object) -> timedelta:
+    """Return the duration of a budget that is spelled as ``noderotation check`` prints it, or else zero."""
+    for pause in pauses_of([budget]):
+        if budget_for(pause) == budget:
+            return pause.duration
+    return ZERO

@@ -1,0 +1,105 @@
+"""Runs the Pods of each batch/v1 Job until enough of them have succeeded.
+
+The kubelets finish a Pod that has the annotation
+:data:`noderotation.simulator.cluster.controllers.kubelets.RUN_FOR`. Failures, ``backoffLimit``, ``suspend``
+and indexed Jobs are not modelled, so an evicted Pod is always replaced. The numbers follow Kubernetes v1.36.3
+``pkg/controller/job/job_controller.go`` (manageJob).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING, ClassVar, Final
+
+from typing_extensions import override
+
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
+from noderotation.simulator.cluster.controllers.podfacts import (
+    is_active,
+    is_owned_by,
+    is_ready,
+    phase_of,
+)
+from noderotation.simulator.cluster.controllers.replicasets import by_worth
+from noderotation.simulator.cluster.controllers.template import pod_from
+from noderotation.simulator.cluster.objects import (
+    annotations_of,
+    is_terminating,
+    name_of,
+    namespace_of,
+    uid_of,
+)
+from noderotation.simulator.cluster.store.identity import stamp
+from noderotation.simulator.cluster.store.kinds import JOBS, PODS
+
+if TYPE_CHECKING:
+    from noderotation.simulator.cluster.objects import Obj
+
+_UID_LABEL: Final = "batch.kubernetes.io/controller-uid"
+_COUNTED: Final = "sandbox.noderotation.io/counted"
+"""Marks a Pod that ``status.succeeded`` includes. The real controller removes a finalizer instead."""
+
+
+class Jobs(NamespacedController):
+    """Creates and deletes the Pods of Jobs, and counts those that have succeeded."""
+
+    watches: ClassVar[frozenset[Resource]] = frozenset({JOBS, PODS})
+
+    @override
+    def reconcile_namespace(self, namespace: str, now: datetime) -> None:
+        for job in self.store.all(JOBS, namespace):
+            if "selector" not in job["spec"]:
+                self.store.modify(JOBS, namespace_of(job), name_of(job), _generate_selector)
+            elif not is_terminating(job) and not is_true(job, "Complete"):
+                pods = [
+                    pod for pod in self.store.all(PODS, namespace) if is_owned_by(pod, uid_of(job))
+                ]
+                self._sync(job, pods, now)
+
+    def _sync(self, job: Obj, pods: Sequence[Obj], now: datetime) -> None:
+        active = [pod for pod in pods if is_active(pod)]
+        succeeded = (job.get("status") or {}).get("succeeded", 0) + self._count_successes(pods)
+        wanted = _wanted(job["spec"], succeeded, len(active))
+        for _ in range(wanted - len(active)):
+            self.attempt(uid_of(job), lambda: self.store.create(PODS, pod_from(job)))
+        for pod in by_worth(active)[: max(len(active) - wanted, 0)]:
+            self.store.delete(PODS, namespace_of(pod), name_of(pod), uid=uid_of(pod))
+        status: Obj = {
+            "active": len(active),
+            "ready": sum(map(is_ready, active)),
+            "succeeded": succeeded,
+        }
+        if not active and succeeded >= job["spec"].get("completions", 1):
+            complete = {"type": "Complete", "status": "True", "lastTransitionTime": stamp(now)}
+            status |= {"conditions": [complete], "completionTime": stamp(now)}
+        self.put_status(JOBS, job, status)
+
+    def _count_successes(self, pods: Sequence[Obj]) -> int:
+        """Mark the Pods that have succeeded since the last sync, and return their number."""
+        new = [p for p in pods if phase_of(p) == "Succeeded" and _COUNTED not in annotations_of(p)]
+        for pod in new:
+            self.store.modify(PODS, namespace_of(pod), name_of(pod), _mark_counted)
+        return len(new)
+
+
+def _wanted(spec: Obj, succeeded: int, active: int) -> int:
+    """Return how many Pods should run now."""
+    parallelism = int(spec.get("parallelism", 1))
+    if "completions" not in spec:
+        # A work queue starts no more Pods once one Pod has succeeded.
+        return active if succeeded else parallelism
+    return max(min(parallelism, int(spec["completions"]) - succeeded), 0)
+
+
+def _generate_selector(job: Obj) -> None:
+    """Give the Job a selector for its own Pods. A real API server does this when it creates the Job."""
+    labels = {_UID_LABEL: uid_of(job)}
+    job["spec"]["selector"] = {"matchLabels": labels}
+    job["spec"]["template"].setdefault("metadata", {}).setdefault("labels", {}).update(labels)
+
+
+def _mark_counted(pod: Obj) -> None:
+    pod["metadata"].setdefault("annotations", {})[_COUNTED] = "true"

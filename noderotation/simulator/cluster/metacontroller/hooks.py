@@ -1,0 +1,78 @@
+"""The hooks of a controller, ready to be called.
+
+Owns reading the token that a webhook is called with, once, as Metacontroller does: when the
+controller is created or changed.
+"""
+
+from __future__ import annotations
+
+import base64
+import binascii
+from collections.abc import Callable
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.errors import InvalidControllerError
+from noderotation.simulator.cluster.metacontroller.answers import (
+    decode_composite,
+    decode_customize,
+    decode_sync,
+)
+from noderotation.simulator.cluster.metacontroller.syncloop import Hooks
+from noderotation.simulator.cluster.metacontroller.webhook import Hook, HttpTransport
+
+if TYPE_CHECKING:
+    from noderotation.simulator.cluster.apiclient import ApiClient
+    from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
+    from noderotation.simulator.cluster.metacontroller.webhookspec import SecretKey, WebhookSpec
+
+Dial: TypeAlias = Callable[[str, float, str], HttpTransport]
+"""URL, time-out and Authorization header to the way there."""
+SECRETS: Final = Resource("v1", "secrets", "Secret", namespaced=True)
+
+
+def _wall_clock() -> datetime:
+    return datetime.now(UTC)
+
+
+def connect(
+    spec: ControllerSpec,
+    api: ApiClient,
+    now: Callable[[], datetime] = _wall_clock,
+    dial: Dial = HttpTransport,
+) -> tuple[Hooks, list[HttpTransport]]:
+    """Make the hooks of a controller; raises ClusterError when a token can't be had.
+
+    ``now`` is read to make sense of a date in Retry-After.
+    """
+    sync, customize = spec.sync, spec.customize
+    transports = [
+        _transport(webhook, api, dial) for webhook in (sync, customize) if webhook is not None
+    ]
+    decode = decode_composite if spec.kind == "CompositeController" else decode_sync
+    hooks = Hooks(
+        sync=Hook(transports[0], decode, strict=sync.strict, now=now),
+        customize=None
+        if customize is None
+        else Hook(transports[1], decode_customize, strict=customize.strict, now=now),
+    )
+    return hooks, transports
+
+
+def _transport(webhook: WebhookSpec, api: ApiClient, dial: Dial) -> HttpTransport:
+    secret = webhook.authorization
+    authorization = "" if secret is None else _authorization(api, secret)
+    return dial(webhook.url, webhook.timeout, authorization)
+
+
+def _authorization(api: ApiClient, secret: SecretKey) -> str:
+    data: dict[str, str] = api.get(SECRETS, secret.namespace, secret.name).get("data") or {}
+    where = f"authorization secret {secret.namespace}/{secret.name}"
+    if secret.key not in data:
+        raise InvalidControllerError(f"{where} does not contain key {secret.key!r}")
+    try:
+        token = base64.b64decode(data[secret.key], validate=True).decode()
+    except (binascii.Error, UnicodeDecodeError) as error:
+        raise InvalidControllerError(f"{where}: key {secret.key!r} is no text") from error
+    return f"{secret.scheme} {token.strip()}"

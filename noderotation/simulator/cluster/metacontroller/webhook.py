@@ -1,0 +1,191 @@
+"""Calling a hook the way Metacontroller does.
+
+Owns the HTTP request (method, headers, time-out), what a status means, and Retry-After. A call that
+times out is given up here and may go on running in the hook. Leaves the shapes of answers to
+:mod:`noderotation.simulator.cluster.metacontroller.answers`.
+"""
+
+from __future__ import annotations
+
+import math
+import threading
+import time
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from email.utils import parsedate_to_datetime
+from http import HTTPStatus
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Final, Generic, Protocol, TypeVar
+
+import urllib3
+from pydantic_core import to_json
+
+from noderotation.simulator.cluster.errors import HookCallError, StoppedError, TooManyRequestsError
+from noderotation.simulator.cluster.metacontroller.clientgo.streams import cut_off
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from noderotation.simulator.cluster.objects import Obj
+
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+
+_HEADERS: Final = {
+    "User-Agent": "Go-http-client/1.1",
+    "Content-Type": "application/json",
+    "Accept-Encoding": "gzip",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Reply:
+    """What came back over the wire; ``retry_after`` is the header, empty when absent."""
+
+    status: int
+    body: bytes
+    retry_after: str = ""
+
+
+class Transport(Protocol):
+    """Where a request goes; raises HookCallError when no whole reply comes in time."""
+
+    def post(self, body: bytes) -> Reply:
+        """Send a body and wait for the reply."""
+        ...
+
+
+class Decode(Protocol[T_co]):
+    """One of the decoders of :mod:`noderotation.simulator.cluster.metacontroller.answers`."""
+
+    def __call__(self, body: bytes, *, strict: bool) -> T_co:
+        """Return the answer in a body, or raise HookCallError."""
+        ...
+
+
+class Hook(Generic[T]):
+    """One hook of one controller."""
+
+    def __init__(
+        self,
+        transport: Transport,
+        decode: Decode[T],
+        *,
+        strict: bool = True,
+        now: Callable[[], datetime] = lambda: datetime.now(UTC),
+    ) -> None:
+        """Call over ``transport``; ``now`` is read to make sense of a date in Retry-After."""
+        self._transport = transport
+        self._decode = decode
+        self._strict = strict
+        self._now = now
+
+    def call(self, request: Obj) -> T:
+        """Return the decoded answer; raise TooManyRequestsError for 429, HookCallError otherwise."""
+        body = to_json(request)
+        reply = self._transport.post(body)
+        if reply.status == HTTPStatus.TOO_MANY_REQUESTS:
+            raise TooManyRequestsError(self._seconds(reply.retry_after))
+        if reply.status != HTTPStatus.OK:
+            text = reply.body.decode("utf-8", "replace")
+            raise HookCallError(f"unsupported status code: {reply.status} body: {text}")
+        return self._decode(reply.body, strict=self._strict)
+
+    def _seconds(self, retry_after: str) -> int:
+        try:
+            return math.ceil((parsedate_to_datetime(retry_after) - self._now()).total_seconds())
+        except (ValueError, TypeError):
+            # Neither a date nor a number is no time at all: asked again at once.
+            digits = retry_after.removeprefix("-").removeprefix("+")
+            return int(retry_after) if digits.isascii() and digits.isdecimal() else 0
+
+
+class HttpTransport:
+    """A webhook. Connections are kept open, one for each thread that calls."""
+
+    def __init__(
+        self,
+        url: str,
+        timeout: float,
+        authorization: str,
+        headers: Mapping[str, str] = MappingProxyType(_HEADERS),
+        proxy: str = "",
+    ) -> None:
+        """Call ``url`` within ``timeout`` seconds, with this Authorization header unless empty.
+
+        ``proxy`` is the value of HTTP_PROXY. As in Go, it does not apply to a loopback address.
+        """
+        local = urllib3.util.parse_url(url).host in {"localhost", "127.0.0.1", "[::1]"}
+        self._proxy = "" if local else proxy
+        self._url = url
+        self._timeout = timeout
+        self._headers = {**headers, **({"Authorization": authorization} if authorization else {})}
+        self._local = threading.local()
+        self._closed = threading.Event()
+
+    def close(self) -> None:
+        """Void the replies of the calls that are still running."""
+        self._closed.set()
+
+    def post(self, body: bytes) -> Reply:
+        """Send a body; raise StoppedError when the reply comes after :meth:`close`."""
+        try:
+            return self._exchange(body)
+        finally:
+            if self._closed.is_set():
+                raise StoppedError(f"stopped while {self._url} was called")
+
+    def _exchange(self, body: bytes) -> Reply:
+        # The time-out covers the whole exchange, the reply's body included.
+        expired, end = threading.Event(), time.monotonic() + self._timeout
+        try:
+            response = self._connections().urlopen(
+                "POST", self._url, body=body, preload_content=False, redirect=False
+            )
+            watchdog = threading.Timer(end - time.monotonic(), _give_up, (response, expired))
+            watchdog.daemon = True
+            watchdog.start()
+            try:
+                content = response.read()
+            finally:
+                watchdog.cancel()
+        except urllib3.exceptions.ReadTimeoutError as error:
+            raise self._timed_out() from error
+        except urllib3.exceptions.HTTPError as error:
+            raise (
+                self._timed_out()
+                if time.monotonic() >= end
+                else HookCallError(f'http error: Post "{self._url}": {error}')
+            ) from error
+        if expired.is_set():
+            raise self._timed_out()
+        return Reply(response.status, content, response.headers.get("Retry-After", ""))
+
+    def _timed_out(self) -> HookCallError:
+        return HookCallError(
+            f'http error: Post "{self._url}": context deadline exceeded '
+            "(Client.Timeout exceeded while awaiting headers)"
+        )
+
+    def _connections(self) -> urllib3.PoolManager:
+        own: urllib3.PoolManager | None = getattr(self._local, "connections", None)
+        if own is None:
+            own = self._local.connections = self._connect()
+        return own
+
+    def _connect(self) -> urllib3.PoolManager:
+        if not self._proxy:
+            return urllib3.PoolManager(headers=self._headers, timeout=self._timeout, retries=False)
+        credentials = urllib3.util.parse_url(self._proxy).auth
+        return urllib3.ProxyManager(
+            self._proxy,
+            headers=self._headers,
+            proxy_headers=urllib3.make_headers(proxy_basic_auth=credentials),
+            timeout=self._timeout,
+            retries=False,
+        )
+
+
+def _give_up(response: urllib3.BaseHTTPResponse, expired: threading.Event) -> None:
+    expired.set()
+    cut_off(response)

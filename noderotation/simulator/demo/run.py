@@ -1,0 +1,220 @@
+"""Runs the demo: the cluster, the hook server and the scenario share one simulated clock.
+
+This module has what both scenarios share, and records the history. Pacing only adds real time for the viewer,
+and never changes what happens in the cluster.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from functools import partial
+from hashlib import sha256
+from typing import TYPE_CHECKING, Final
+
+from hooks import names
+from noderotation.simulator.cluster.embedded import RestlessError
+from noderotation.simulator.cluster.objects import Obj, annotations_of
+from noderotation.simulator.cluster.store.kinds import NODEPOOLS
+from noderotation.simulator.demo import manifests, schedule
+from noderotation.simulator.demo.baseline import run_karpenter_alone
+from noderotation.simulator.demo.comparison import Comparison, measure
+from noderotation.simulator.demo.installation import SERVICE, installation
+from noderotation.simulator.demo.pace import Pacer
+from noderotation.simulator.demo.progress import Progress
+from noderotation.simulator.demo.report import Report, report
+from noderotation.simulator.demo.rows import State
+from noderotation.simulator.demo.shop import create, shop_cluster
+from noderotation.simulator.hookserver import EvictionServer, HookServer
+from noderotation.simulator.recording import changes_of
+from noderotation.simulator.verdict.case import Case, Check, OperatorMark
+from noderotation.simulator.verdict.checks import (
+    ANSWERS,
+    ROOM,
+    SINGLETONS,
+    SUPPOSED,
+    Verdict,
+    judge,
+)
+from noderotation.simulator.verdict.history import Change
+
+if TYPE_CHECKING:
+    from noderotation.simulator.demo.view import Screen
+
+AFTERMATH: Final = timedelta(minutes=20)
+"""How long the cluster keeps running after the last rotation. This is longer than the policy's
+cooldownAfter, so that a new node that is mistaken for an old one would be rotated."""
+AT_THE_LATEST: Final = schedule.ALL_EXPIRED
+TIMED_OUT: Final = "Client.Timeout exceeded"
+"""The text in Metacontroller's Event about a hook that does not answer."""
+MOST_UNANSWERED: Final = 6
+"""The number of hook calls that may time out before the demo ends. Each takes ten real seconds, so hooks
+that hang would take hours. The number is higher than :mod:`noderotation.simulator.verdict.calls` forgives."""
+UNTOLD: Final = frozenset({"Secret", "DecoratorController", "CompositeController"})
+"""The kinds that are left out of the history, because they contain the token or this run's port."""
+PROMISED: Final = (*ANSWERS, *SUPPOSED, *ROOM, *SINGLETONS)
+"""The checks that the verdict runs in addition to its standard checks."""
+SETTINGS: Final = {"NODEROTATION_ROLLOUT_TIMEOUT": "5m"}
+"""The settings of both servers. An eviction waits for less than the NodePool's terminationGracePeriod."""
+WATCH_BASELINE: Final = "The demo now runs the same NodePool with Karpenter alone, for comparison."
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """The result of a demo: the report, and the history that the verdict is based on."""
+
+    report: Report
+    history: list[Change] = field(repr=False)
+    marks: tuple[OperatorMark, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class SetUp:
+    """How a scenario configures the NodePool and noderotation."""
+
+    node_pool: Obj
+    policy: Obj
+    settings: dict[str, str]
+    max_age: timedelta | None = None
+
+
+class Demo(ABC):
+    """One run of a scenario. The same seed gives the same history."""
+
+    def __init__(self, seed: int, screen: Screen, pace: float, set_up: SetUp) -> None:
+        """Create the cluster. ``pace`` multiplies the waits for the viewer, and 0 turns them off."""
+        self._cluster = shop_cluster(seed, set_up.node_pool)
+        self._set_up = set_up
+        self._seed = seed
+        self._screen = screen
+        self._progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN, set_up.max_age)
+        self._history: list[Change] = []
+        self._revision = 0
+        self._pacer = Pacer(self._progress, screen, pace)
+        self._over_since: datetime | None = None
+        self._unanswered = 0
+
+    def run(self) -> Outcome:
+        """Run all parts of the scenario, and then the same NodePool with Karpenter alone."""
+        with self._hooks() as server, self._screen:
+            self._cluster.at(schedule.INSTALLED, partial(self._install, server))
+            end = self._play()
+            if end.verdict.is_pass:
+                end = replace(end, comparison=self._compare())
+        return Outcome(end, self.history, self.marks)
+
+    @abstractmethod
+    def _introduce(self) -> None:
+        """Explain the set-up, at the moment of the installation."""
+
+    @abstractmethod
+    def _play(self) -> Report:
+        """Run the parts of the scenario until one fails, and return the report on them."""
+
+    def _rotate_all(self, headline: str, *also: Check) -> Verdict:
+        """Run until all old nodes are gone, and return the verdict on their rotations."""
+        self._watch(headline)
+        self._go_on(self._is_over)
+        return judge(self.history, manifests.POOL, self.marks, also=(*PROMISED, *also))
+
+    def _run_window(
+        self, headline: str, window: schedule.Window, until: Callable[[], bool]
+    ) -> Case:
+        """Run a later part, which has a maintenance window of its own, and return the whole history."""
+        self._watch(headline)
+        self._progress.windows += (window,)
+        self._go_on(lambda: self._unanswered > MOST_UNANSWERED or until())
+        return Case(self.history, manifests.POOL, self.marks)
+
+    def _report(self, verdict: Verdict) -> Report:
+        return report(verdict, schedule.BEGIN, schedule.WINDOWS, self.history)
+
+    def _compare(self) -> Comparison:
+        self._watch(WATCH_BASELINE)
+        return Comparison(measure(self._history), measure(run_karpenter_alone(self._seed)))
+
+    def _watch(self, headline: str) -> None:
+        self._progress.headline = headline
+        self._screen.show(self._progress)
+
+    @property
+    def history(self) -> list[Change]:
+        """Return every change so far."""
+        return list(self._history)
+
+    @property
+    def marks(self) -> tuple[OperatorMark, ...]:
+        """Return the cordons and annotations that administrators have set so far."""
+        return ()
+
+    # --- Going on ---
+
+    def _go_on(self, until: Callable[[], bool]) -> None:
+        # A controller that never stops writing leaves so many changes that the verdict reports it.
+        with suppress(RestlessError):
+            while not until():
+                if self._cluster.step():
+                    continue
+                self._look()
+                # _say cannot pause, because it may run inside a hook's API call, which would time out.
+                self._pacer.pause_for_announcements()
+                before = self._cluster.clock.now()
+                self._cluster.jump(AT_THE_LATEST)
+                self._pacer.pass_from(before, self._cluster.clock.now())
+        self._look()
+
+    def _look(self) -> None:
+        for change in changes_of(self._cluster.store, schedule.BEGIN, self._revision):
+            self._revision = change.revision
+            self._progress.see(change)
+            if change.kind not in UNTOLD:
+                self._history.append(change)
+            if change.kind == "Event" and TIMED_OUT in change.object.get("message", ""):
+                self._unanswered += 1
+        self._progress.move_to(self._cluster.clock.now())
+        self._screen.show(self._progress)
+
+    def _say(self, text: str) -> None:
+        self._look()
+        self._progress.announce(text)
+        self._screen.show(self._progress)
+
+    def _is_over(self) -> bool:
+        if self._unanswered > MOST_UNANSWERED:
+            return True
+        now = self._cluster.clock.now()
+        rows = self._progress.rows.values()
+        done = bool(rows) and all(row.state in {State.REPLACED, State.LOST} for row in rows)
+        pool = self._cluster.store.find(NODEPOOLS, "", manifests.POOL)
+        if not done or names.ACTIVE_ROTATION in annotations_of(pool or {}):
+            self._over_since = None
+            return now >= AT_THE_LATEST
+        self._over_since = self._over_since or now
+        return now >= self._over_since + AFTERMATH
+
+    # --- Building ---
+
+    @contextmanager
+    def _hooks(self) -> Iterator[HookServer]:
+        # The token derives from the seed, so that runs are repeatable. It is valid only for this demo.
+        token = sha256(f"noderotation demo {self._seed}".encode()).hexdigest()
+        cluster, now = self._cluster, self._cluster.clock.now
+        settings = self._set_up.settings
+        with cluster.api_server() as api_server, cluster.api_server() as other_api_server:
+            server = HookServer(api_server, now, token=token, settings=settings)
+            try:
+                with server, EvictionServer(other_api_server, now, settings=settings) as webhook:
+                    cluster.services[SERVICE] = webhook.url
+                    yield server
+            finally:
+                cluster.close()
+
+    def _install(self, server: HookServer) -> None:
+        create(self._cluster, self._set_up.policy, *installation(server.url, server.token))
+        self._say(
+            "The cluster, Karpenter and the clock are simulated. noderotation runs its real code."
+        )
+        self._introduce()

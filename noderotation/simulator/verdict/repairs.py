@@ -1,0 +1,71 @@
+"""Recognizes the rotations that repair a bad node. They need no window and no cooldown, and go first.
+
+noderotation records its repairs on the NodePool, but a check must not take its word for them. This module
+therefore reads only the faults that a test has put on the Nodes, and what Karpenter and the kubelets report.
+"""
+
+from __future__ import annotations
+
+from noderotation.simulator.verdict.case import Case
+from noderotation.simulator.verdict.history import Moment, Object
+from noderotation.simulator.verdict.queries import annotation, has_condition, is_leaving, is_ready
+
+_NEVER_READY = "sandbox.noderotation.io/ready-after"
+_LEAKS = "sandbox.noderotation.io/oom-after"
+_REJECTS = "sandbox.noderotation.io/rejected-images"
+
+
+def repairs(case: Case) -> set[tuple[int, str]]:
+    """Return the first revision and the NodeClaim of each rotation that repairs a node.
+
+    Such a node is Drifted when the rotation begins, and a Pod has failed because of the node's fault.
+    """
+    found: set[tuple[int, str]] = set()
+    broken: set[str] = set()
+    for moment in case.moments():
+        broken.update(_nodes_with_a_new_failure(moment))
+        if not broken or not case.is_pool(moment):
+            continue
+        for rotation in case.rotations:
+            if rotation.anchored.revision != moment.change.revision:
+                continue
+            claim = moment.world["NodeClaim"].get(("", rotation.claim), {})
+            if rotation.node in broken and has_condition(claim, "Drifted"):
+                found.add((rotation.anchored.revision, rotation.claim))
+    return found
+
+
+def _nodes_with_a_new_failure(moment: Moment) -> set[str]:
+    change = moment.change
+    if change.kind == "Pod":
+        pods = [change.object]
+    elif change.kind == "Node" and _has_fault(change.object):
+        pods = list(moment.world["Pod"].values())
+    else:
+        return set()
+    found = set()
+    for pod in pods:
+        name = pod.get("spec", {}).get("nodeName", "")
+        node = moment.world["Node"].get(("", name))
+        if node is not None and fails_because_of(node, pod):
+            found.add(name)
+    return found
+
+
+def _has_fault(node: Object) -> bool:
+    return any(annotation(node, key) for key in (_NEVER_READY, _LEAKS, _REJECTS))
+
+
+def fails_because_of(node: Object, pod: Object) -> bool:
+    """Return whether a workload's Pod on the Node shows the symptom of the fault that the Node has."""
+    owners = {owner["kind"] for owner in pod["metadata"].get("ownerReferences", ())}
+    if not owners or "DaemonSet" in owners or is_ready(pod) or is_leaving(pod):
+        return False
+    status = pod.get("status", {})
+    if annotation(node, _NEVER_READY) == "never":
+        return bool(status.get("phase") == "Running")
+    if annotation(node, _LEAKS):
+        states = (each.get("state", {}) for each in status.get("containerStatuses", ()))
+        return any(each.get("waiting", {}).get("reason") == "CrashLoopBackOff" for each in states)
+    rejected = (annotation(node, _REJECTS) or "").split(",")
+    return any(each.get("image") in rejected for each in pod["spec"].get("containers", ()))
