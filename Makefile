@@ -5,7 +5,7 @@ PYTHON ?= python3
 VENV := .venv
 RUN := $(VENV)/bin/python -P -m
 TESTS := $(RUN) pytest -nauto --dist=loadfile
-QUICK := -m 'not slow'
+OF_CI := -m 'not slow'
 PINS := requirements/runtime.txt requirements/dev.txt
 # The list includes directories, so that make also notices a deleted module.
 SOURCES := $(shell find hooks noderotation -not -name '__pycache__' -not -name '*.pyc') pyproject.toml README.md
@@ -26,9 +26,9 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 # Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
-.PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reasons schema lock clean
+.PHONY: help demo test test-long test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reasons schema lock clean
 
-EVERYDAY := cli demo test check fix test-slow e2e search twin verify clean
+EVERYDAY := cli demo test check fix test-long test-slow e2e search twin verify clean
 TARGETS = grep -hE '^[a-z0-9-]+:.*\#\# ' Makefile | sed -E 's/^([a-z0-9-]+):.*\#\# /  \1\t/'
 help: ## show this list of targets
 	@echo 'Everyday targets:'
@@ -39,14 +39,17 @@ help: ## show this list of targets
 demo: $(VENV)/.wheel ## rotate the nodes of a NodePool in a simulated cluster (takes about a minute)
 	$(VENV)/bin/noderotation demo $(ARGS)
 
-test: $(VENV)/.wheel ## build the wheel and run the tests against it (needs only Python)
-	$(TESTS) $(QUICK) $(ARGS)
+test: $(VENV)/.wheel ## build the wheel and run the quick tests against it (needs only Python; takes about three minutes)
+	$(TESTS) -m 'not slow and not long' $(ARGS)
 
-test-slow: $(VENV)/.wheel ## run the exhaustive tests, of which `make test` runs at most a sample
+test-long: $(VENV)/.wheel ## run the other tests that CI runs with only Python: simulated nights, crashes and real servers
+	$(TESTS) -m 'long and not slow' $(ARGS)
+
+test-slow: $(VENV)/.wheel ## run the exhaustive tests, of which CI runs at most a sample
 	$(TESTS) --dist=worksteal -m slow $(ARGS)
 
-test-rest: $(VENV)/.wheel ## like `make test`, but skip the tests that `make coverage` runs
-	@$(TESTS) $(QUICK) $(ARGS) \
+test-rest: $(VENV)/.wheel ## like `make test test-long`, but skip the tests that `make coverage` runs
+	@$(TESTS) $(OF_CI) $(ARGS) \
 		--deselect=$(CALLS) $(addprefix --ignore=,$(OF_ROTATION) $(OF_DRAIN))
 
 .PHONY: test-lowest
@@ -54,10 +57,10 @@ LOWEST := $(VENV)/lowest
 # These tests cover the code that calls the dependencies.
 OF_DEPENDENCIES := tests/app tests/cluster tests/protocol tests/telemetry tests/cli/test_main.py \
 	tests/server/test_gunicorn.py tests/cli/test_access.py tests/cli/test_shared_flags.py tests/cli/test_documents.py
-test-lowest: $(VENV)/.wheel $(LOWEST)/.pins ## run a part of `make test` with the lowest allowed versions of the dependencies
+test-lowest: $(VENV)/.wheel $(LOWEST)/.pins ## run a part of the tests with the lowest allowed versions of the dependencies
 	$(LOWEST)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-index \
 		--force-reinstall dist/*.whl
-	$(LOWEST)/bin/python -P -m pytest $(QUICK) $(or $(ARGS),$(OF_DEPENDENCIES))
+	$(LOWEST)/bin/python -P -m pytest $(OF_CI) $(or $(ARGS),$(OF_DEPENDENCIES))
 
 check: $(VENV)/.pins ## check code style, formatting, types and import layers
 	$(RUN) ruff check .
@@ -125,9 +128,9 @@ soak: $(VENV)/.wheel ## run all random tests at full size, with 1,000 random clu
 coverage: $(VENV)/.wheel ## require 100% branch coverage of hooks/rotation and hooks/drain, and of the sync steps by fixtures alone
 	$(RUN) pytest $(CALLS) -k nodepool/ -q -nauto --cov --cov-config=tests/sync/table.coveragerc
 	$(RUN) pytest $(CALLS) -k 'not nodepool/' -q --cov --cov-append --cov-report=
-	@$(RUN) pytest $(OF_ROTATION) $(QUICK) -q -nauto --cov --cov-append --cov-report=
+	@$(RUN) pytest $(OF_ROTATION) $(OF_CI) -q -nauto --cov --cov-append --cov-report=
 	$(RUN) coverage report --include='*/hooks/rotation/*' --fail-under=100
-	@$(RUN) pytest $(OF_DRAIN) $(QUICK) -q --cov --cov-report=
+	@$(RUN) pytest $(OF_DRAIN) $(OF_CI) -q --cov --cov-report=
 	$(RUN) coverage report --include='*/hooks/drain/*' --fail-under=100
 
 rules: $(VENV)/.wheel ## validate the manifests, alerts and dashboard with kubectl and promtool
@@ -178,7 +181,7 @@ bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (t
 	$(RUN) pytest benchmarks/fleet/test_fleet.py -s $(ARGS)
 
 soak: $(if $(SEEDS),,soak-tests soak-lanes twin)
-soak-tests: $(VENV)/.wheel ## run `make test` and `make test-slow` with all their random cases (part of soak)
+soak-tests: $(VENV)/.wheel ## run `make test test-long test-slow` with all their random cases (part of soak)
 	NODEROTATION_SOAK=1 $(TESTS) --dist=worksteal --timeout=1800 --ignore=tests/soak/test_worlds.py $(ARGS)
 
 soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, twelve injected bugs and 10,000 rotations under faults (part of soak)

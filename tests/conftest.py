@@ -53,7 +53,7 @@ def pytest_runtest_teardown() -> None:
 
 
 def _is_in_sample(case: str, *ids: str, one_in: int = 0) -> bool:
-    """Return whether ``make test`` runs this case of a test that is marked ``slow_except``."""
+    """Return whether CI runs this case of a test that is marked ``slow_except``."""
     # A hash of the name keeps the sample the same when other cases are added.
     return case in ids or (one_in > 0 and zlib.crc32(case.encode()) % one_in == 0)
 

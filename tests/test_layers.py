@@ -78,6 +78,7 @@ def copy_of_the_package(folder: Path) -> Path:
     return folder
 
 
+@pytest.mark.long
 @pytest.mark.slow_except(one_in=12)
 @pytest.mark.parametrize(
     ("module", "statement", "broken"),
@@ -171,11 +172,13 @@ def test_an_import_against_the_layers_is_found(
     assert [line[: len(name)] for line, name in zip(sorted(found), broken, strict=True)] == broken
 
 
+@pytest.mark.long
 def test_the_imports_follow_the_layers(tmp_path: Path) -> None:
     outcome = lint_imports(copy_of_the_package(tmp_path))
     assert outcome.returncode == 0, outcome.stdout
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("path", PURE, ids=str)
 def test_the_core_reads_no_clock_no_file_and_no_environment(path: Path) -> None:
     impure: list[str] = []

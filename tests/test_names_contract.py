@@ -137,6 +137,7 @@ def levels(call: ast.Call) -> set[str]:
     return {"info"}
 
 
+@pytest.mark.long
 def test_the_docs_tell_every_log_line_and_its_level() -> None:
     told = {row[0]: set(re.findall("info|warning", row[1])) for row in rows("Log lines")[1:]}
     assert told == log_lines()

@@ -24,7 +24,7 @@ jobs:
           cache: pip
           cache-dependency-path: requirements/*.txt
       - run: make check
-      - run: make test
+      - run: make test test-long
   e2e:
     runs-on: ubuntu-24.04
     timeout-minutes: 90

@@ -79,7 +79,7 @@ def _missing_permission(connection: Connection) -> str | None:
             continue
         except Refused as refused:
             return (
-                f"the hook server has no permission to get {resource.plural}: {refused.message}. Apply"
+                f"noderotation has no permission to get {resource.plural}: {refused.message}. Apply"
                 " the ClusterRole in manifests/hooks/rbac.yaml to grant the permission."
             )
     return None

@@ -25,6 +25,12 @@ Location = tuple[str | int, ...]
 
 REQUIRED_MESSAGE: Final = "is required, but is missing"
 
+_NAME_PART: Final = re.compile(r"[a-z0-9]([a-z0-9-]*[a-z0-9])?")
+_MAX_NAME_LENGTH: Final = 253
+_NAME_MESSAGE: Final = (
+    f"must have at most {_MAX_NAME_LENGTH} lower-case letters, digits, '-' and '.', and begin and end with a"
+    " letter or digit"
+)
 _LABEL_VALUE_REGEX: Final = re.compile(f"(?=.{{0,63}}$){LABEL_VALUE}")
 _ANY_STRING_REGEX: Final = re.compile(".*", re.DOTALL)
 _MESSAGE_TEMPLATES: Final[Mapping[str, str]] = MappingProxyType(
@@ -152,6 +158,12 @@ def metadata_findings(
                 continue
             place = (*root, kind, key)
             yield place, field_finding(code, place, _invalid_label_message(message, value))
+
+
+def name_findings(code: ObjectCode, name: str) -> Iterator[Finding]:
+    """Yield a fatal finding if the API server would reject the manifest's ``metadata.name``."""
+    if len(name) > _MAX_NAME_LENGTH or not all(map(_NAME_PART.fullmatch, name.split("."))):
+        yield field_finding(code, ("metadata", "name"), invalid_value_message(_NAME_MESSAGE, name))
 
 
 def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) -> str:

@@ -24,6 +24,7 @@ from hooks.protocol.manifest_errors import (
     field_finding,
     invalid_value_message,
     metadata_findings,
+    name_findings,
     validation_findings,
 )
 from hooks.protocol.policy_formats import LABEL_VALUE_MESSAGE
@@ -110,7 +111,8 @@ def parse_nodepool_file(value: Mapping[str, Any]) -> PoolFile:
             _delete_field(stored, place)
     spec = _dict_at(stored, *_TEMPLATE_SPEC)
     defaults = tuple((name, text) for name, text in defaults_of(spec).items() if name not in spec)
-    return PoolFile(parse_nodepool(stored), tuple(findings), defaults)
+    pool = parse_nodepool(stored)
+    return PoolFile(pool, (*name_findings(_INVALID, pool.name), *findings), defaults)
 
 
 def _normalize(value: Mapping[str, Any]) -> Json:

@@ -28,6 +28,7 @@ from hooks.protocol.manifest_errors import (
     Location,
     field_finding,
     metadata_findings,
+    name_findings,
     validation_findings,
 )
 from hooks.protocol.policy_formats import AGE_KEYWORDS, CALENDAR
@@ -152,6 +153,8 @@ def _check_outside_spec(value: Mapping[str, Any], name: object) -> Iterator[Find
             yield field_finding(_INVALID, (str(key),), unknown_field_message(str(key), "", _FIELDS))
     if not isinstance(name, str) or not name:
         yield field_finding(_INVALID, ("metadata", "name"), REQUIRED_MESSAGE)
+    else:
+        yield from name_findings(_INVALID, name)
     yield from (
         finding for _, finding in metadata_findings(_INVALID, value.get("metadata"), "metadata")
     )

@@ -58,6 +58,10 @@ class Edit:
             return [f"+ {line}" for line in yaml_lines(self.patch)]
         return list(_diff_lines(self.before, self.patch, ""))
 
+    def summary(self) -> str:
+        """Return the changed fields of an existing object in one line, each with its old and new value."""
+        return "; ".join(_field_changes(self.before or {}, self.patch, ""))
+
     def undo_arguments(self) -> list[str]:
         """Return the arguments with which kubectl undoes the edit, whether or not it was made."""
         if self.before is None:
@@ -109,3 +113,19 @@ def _diff_lines(stored: Mapping[str, Any], patch: Json, indent: str) -> Iterator
                 yield f"- {head} {yaml_line(old)}"
             if new is not None:
                 yield f"+ {head} {yaml_line(new)}"
+
+
+def _field_changes(stored: Mapping[str, Any], patch: Json, parent: str) -> Iterator[str]:
+    for key, old, new in _changed_fields(stored, patch):
+        path = f"{parent}.{key}".removeprefix(".").removeprefix("spec.")
+        if new and isinstance(new, dict):
+            yield from _field_changes(old or {}, new, f"{parent}.{key}")
+        elif new and isinstance(new, list):
+            items = old or []
+            changes = [f"remove {yaml_line(item)}" for item in items if item not in new]
+            changes += (f"add {yaml_line(item)}" for item in new if item not in items)
+            yield f"{path}: {', '.join(changes)}"
+        elif new is None:
+            yield f"remove {path}: {yaml_line(old)}"
+        else:
+            yield f"{path}: {'' if old is None else f'{yaml_line(old)} -> '}{yaml_line(new)}"

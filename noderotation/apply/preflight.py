@@ -54,5 +54,5 @@ def _suspension(installation: Installation, proposal: Proposal) -> Outcome | Non
         return None
     return failed(
         "All rotations are suspended, so nothing would replace the drifted nodes.",
-        f"Turn off the chart value suspend, or the hook server's {SUSPEND_SETTING}.",
+        f"Turn off the chart value suspend, or noderotation's {SUSPEND_SETTING}.",
     )

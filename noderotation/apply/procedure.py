@@ -6,7 +6,7 @@ import signal
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Final
+from typing import Final, NamedTuple
 
 import click
 
@@ -39,9 +39,11 @@ from noderotation.forecast.release import Release
 from noderotation.forecast.suggest.suggestion import Suggestion
 from noderotation.forecast.wording import counted, named_pools
 from noderotation.inputs.access import Access, describe_target
-from noderotation.output.suggest.render import outlook_text
+from noderotation.output.suggest.render import outlook_text, short_outlook
 
 EXIT_INTERRUPTED: Final = 130
+_OUTLOOK_HEIGHT: Final = 8
+"""The lines that the changes, the checks and the closing words usually leave of one screen."""
 
 
 class _Stop(Exception):
@@ -51,9 +53,20 @@ class _Stop(Exception):
 _FAILURES: Final = (_Stop, ClusterError, OSError, KeyboardInterrupt, click.Abort)
 
 
-def apply_suggestion(suggestion: Suggestion, access: Access, *, asks: bool) -> int:
+class Dialogue(NamedTuple):
+    """How the procedure talks to the user."""
+
+    asks: bool
+    everything: bool
+    """Whether to print manifests, optional steps and every check, instead of about one screen."""
+
+
+def apply_suggestion(suggestion: Suggestion, access: Access, dialogue: Dialogue) -> int:
     """Make the suggestion's required changes in the cluster, and return the exit status."""
-    click.echo(outlook_text(suggestion))
+    if dialogue.everything:
+        click.echo(outlook_text(suggestion))
+    else:
+        print_verbatim(short_outlook(suggestion, _OUTLOOK_HEIGHT))
     if not suggestion.drafts:
         raise click.ClickException("There is no policy to apply, so nothing was changed.")
     proposal = proposal_of(suggestion)
@@ -62,17 +75,16 @@ def apply_suggestion(suggestion: Suggestion, access: Access, *, asks: bool) -> i
         ready: list[str] = []
         try:
             _check(cluster, proposal)
-            print_verbatim(texts.change_lines((*proposal.writes, *proposal.for_git)))
+            _show(suggestion, (*proposal.writes, *proposal.for_git), dialogue)
             if proposal.waits_for_git:
                 print_text("\n".join(("", *texts.git_lines(proposal))))
                 return EXIT_INCOMPLETE
-            _write(cluster, proposal, writer, asks=asks)
+            _write(cluster, proposal, writer, asks=dialogue.asks)
+            print_text("Waiting for noderotation and testing it, which can take two minutes.")
             for name in proposal.awaited:
-                print_text(f"Waiting until RotationPolicy {name} is Ready.")
                 wait_until_ready(cluster.connection, name)
                 ready.append(name)
             if proposal.managed:
-                print_text("Waiting for the disruption budgets.")
                 wait_until_protected(cluster.connection, proposal.managed)
             _make_writes(writer, proposal.later)
         except _FAILURES as error:
@@ -80,11 +92,19 @@ def apply_suggestion(suggestion: Suggestion, access: Access, *, asks: bool) -> i
             lines = texts.stopped_lines(proposal, writer, ready, access.kubectl(cluster))
             print_text("\n".join((cause, *lines)), err=True)
             return status
-        status = _verify(cluster, proposal, writer, access)
+        status = _verify(cluster, proposal, writer, access, dialogue)
         # The reserve drifts all nodes, so it waits until noderotation is known to work.
         if status in {EXIT_FAILED, EXIT_INTERRUPTED}:
             return status
-        return _finish(cluster, proposal, access, status, asks=asks)
+        return _finish(cluster, proposal, access, status, dialogue)
+
+
+def _show(suggestion: Suggestion, edits: Sequence[Edit], dialogue: Dialogue) -> None:
+    # The user has to copy a change for Git, so it is always shown as YAML.
+    as_yaml = [edit for edit in edits if edit.manager or dialogue.everything]
+    if others := [edit for edit in edits if edit not in as_yaml]:
+        print_text("\n".join(("", *texts.change_sentences(suggestion, others))))
+    print_verbatim(texts.change_lines(as_yaml))
 
 
 def _cause_and_status(error: BaseException) -> tuple[str, int]:
@@ -132,7 +152,7 @@ def _write(cluster: AdminClient, proposal: Proposal, writer: Writer, *, asks: bo
     if not proposal.writes:
         print_text("\nThis command has nothing to change in the required steps.")
         return
-    print_text("\n".join(("", *texts.effect_lines(proposal), "")))
+    print_text("\n".join(texts.effect_lines(proposal)))
     what = f"{counted(len(proposal.writes), 'change')} using {printable(describe_target(cluster))}"
     if not asks:
         print_text(f"Applying {what}.")
@@ -151,9 +171,10 @@ def _make_writes(writer: Writer, edits: Sequence[Edit]) -> None:
         print_text(f"{edit.title} {'created' if edit.before is None else 'changed'}")
 
 
-def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Access) -> int:
+def _verify(
+    cluster: AdminClient, proposal: Proposal, writer: Writer, access: Access, dialogue: Dialogue
+) -> int:
     """Run the checks of ``doctor``, and return its exit status. If they fail, print how to continue."""
-    print_text("\nRunning `noderotation doctor`, which can take a minute.")
     try:
         checks = run_checks(
             _installation(cluster, proposal.suggestion.cluster.release),
@@ -161,7 +182,7 @@ def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Ac
             DEFAULT_WAIT,
             Prometheus("", None),
         )
-        status = print_report(checks, "text")
+        status = print_report(checks, "text", everything=dialogue.everything)
     except KeyboardInterrupt:
         status = EXIT_INTERRUPTED
     if status in {EXIT_FAILED, EXIT_INTERRUPTED}:
@@ -177,18 +198,22 @@ def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Ac
 
 
 def _offer_reserve(
-    cluster: AdminClient, reserves: Sequence[Reserve], writer: Writer, *, asks: bool
+    cluster: AdminClient,
+    suggestion: Suggestion,
+    reserves: Sequence[Reserve],
+    writer: Writer,
+    dialogue: Dialogue,
 ) -> None:
     """Show the reserves, and add those that no other tool manages, unless the user declines."""
-    print_verbatim(texts.change_lines(each.edit for each in reserves))
-    print_text("\n".join(("", *consequence_lines(reserves), "")))
+    _show(suggestion, [each.edit for each in reserves], dialogue)
+    print_text("\n".join(consequence_lines(reserves)))
     own = [each for each in reserves if not each.edit.manager]
     if not own:
         return
     edits = [each.edit for each in own]
     pools = named_pools(edit.name for edit in edits)
     what = f"the expireAfter of {pools} using {printable(describe_target(cluster))}"
-    if not asks:
+    if not dialogue.asks:
         print_text(f"Lengthening {what}.")
     elif not click.confirm(f"Lengthen {what}?", default=False):
         print_text("No expireAfter was changed. To add the reserve later, run this command again.")
@@ -202,7 +227,7 @@ def _offer_reserve(
 
 
 def _finish(
-    cluster: AdminClient, proposal: Proposal, access: Access, status: int, *, asks: bool
+    cluster: AdminClient, proposal: Proposal, access: Access, status: int, dialogue: Dialogue
 ) -> int:
     """Offer the reserve, print what is left to do, and return the exit status. ``status`` is doctor's."""
     kubectl = access.kubectl(cluster)
@@ -212,12 +237,12 @@ def _finish(
         offered = possible
         for line in unchanged_lines(proposal, possible):
             print_text(f"\n{line}")
-    elif asks:
+    elif dialogue.asks:
         offered = [each for each in possible if not each.edit.manager]
     if offered:
         writer = Writer(cluster.connection)
         try:
-            _offer_reserve(cluster, offered, writer, asks=asks)
+            _offer_reserve(cluster, proposal.suggestion, offered, writer, dialogue)
         except _FAILURES as error:
             cause, status = _cause_and_status(error)
             edits = [each.edit for each in offered if not each.edit.manager]
@@ -226,13 +251,29 @@ def _finish(
             return status
     # A changed template would let Karpenter replace all nodes of a NodePool that lacks its budgets.
     if not proposal.for_git:
-        for line in texts.optional_lines(
-            proposal.suggestion, {each.edit.name for each in offered}, kubectl
-        ):
-            print_text(line)
+        _print_optional_steps(proposal.suggestion, offered, possible, kubectl, dialogue)
     if not offered and any(not each.edit.manager for each in possible):
-        print_text("\n--yes alone does not lengthen expireAfter. To do that, add --add-reserve.")
+        print_text(
+            "Optional: --add-reserve gives blocked nodes time for your fix. --yes alone does not."
+        )
     return _conclude(proposal, offered, status)
+
+
+def _print_optional_steps(
+    suggestion: Suggestion,
+    offered: Sequence[Reserve],
+    possible: Sequence[Reserve],
+    kubectl: Sequence[str],
+    dialogue: Dialogue,
+) -> None:
+    if dialogue.everything:
+        for line in texts.optional_lines(suggestion, {each.edit.name for each in offered}, kubectl):
+            print_text(line)
+        return
+    # The reserves that this command can add have their own question or sentence.
+    known = {each.edit.name for each in possible if each in offered or not each.edit.manager}
+    if any(texts.optional_lines(suggestion, known, kubectl)):
+        print_text("`noderotation suggest --all` shows optional steps.")
 
 
 def _conclude(proposal: Proposal, offered: Sequence[Reserve], status: int) -> int:
@@ -247,7 +288,7 @@ def _conclude(proposal: Proposal, offered: Sequence[Reserve], status: int) -> in
             "Some checks could not be made. Run `noderotation doctor` again as they describe."
         )
     closing = "The policies are in place. `noderotation status` shows what happens next."
-    print_text("\n".join(("", closing, *left)))
+    print_text("\n".join((closing, *left)))
     return EXIT_INCOMPLETE if left else status
 
 

@@ -9,16 +9,21 @@ from dataclasses import replace
 from typing import Final
 
 from hooks.rotation.disruption.budgets import blocks_drift
+from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from noderotation.apply.edits import Edit
 from noderotation.apply.proposal import Proposal
 from noderotation.apply.readiness import why_not_ready
 from noderotation.apply.writer import Writer
 from noderotation.forecast.ownership import manager_of
+from noderotation.forecast.recommended import RECOMMENDED_POLICY
+from noderotation.forecast.suggest.drafts import Draft
 from noderotation.forecast.suggest.steps import steps_of
 from noderotation.forecast.suggest.suggestion import Suggestion
 from noderotation.forecast.wording import local, named_pools
-from noderotation.output.words import zone_of
+from noderotation.output.compact_yaml import yaml_line
+from noderotation.output.suggest.manifest import changed_settings
+from noderotation.output.words import windows_of, zone_of
 
 _CONTINUE: Final = (
     "To continue, run this command again. It makes only the changes that are missing."
@@ -43,21 +48,47 @@ def change_lines(edits: Iterable[Edit]) -> Iterator[str]:
         yield from diff
 
 
+def change_sentences(suggestion: Suggestion, edits: Iterable[Edit]) -> Iterator[str]:
+    """Yield a sentence for each edit. NodePools with the same change share one."""
+    drafts = {draft.policy.name: draft for draft in suggestion.drafts}
+    alike = defaultdict(list)
+    for edit in edits:
+        alike[edit.is_policy and edit.name, edit.summary()].append(edit)
+    for (_, summary), (first, *others) in alike.items():
+        if first.before is None:
+            yield f"Create {first.title} {_describe_policy(drafts[first.name])}."
+        elif others:
+            pools = [edit.name for edit in (first, *others)]
+            yield f"Change {named_pools(pools, len(pools))}: {summary}."
+        else:
+            yield f"Change {first.title}: {summary}."
+
+
+def _describe_policy(draft: Draft) -> str:
+    policy = draft.policy
+    pools = named_pools(draft.names, 3)
+    if not specificity(policy.selector):
+        pools += ", and future ones"
+    settings = changed_settings(policy, RECOMMENDED_POLICY)
+    own = ", ".join(f"{name}: {yaml_line(value)}" for name, value in settings.items())
+    hours = "; ".join(windows_of(policy))
+    return f"for {pools}: {hours}, with the recommended settings{own and f' and {own}'}"
+
+
 def effect_lines(proposal: Proposal) -> Iterator[str]:
     """Yield what the changes are for, and when they take effect."""
     suggestion = proposal.suggestion
     if proposal.managed and any(edit.is_policy for edit in proposal.writes):
         yield (
-            f"noderotation then keeps disruption budgets in {named_pools(proposal.managed)}. They block"
-            " Karpenter's drift, and pause its consolidation around the windows."
+            "noderotation then blocks Karpenter's drift, and pauses its consolidation around the windows."
         )
         if not any("disruption" in edit.patch.get("spec", {}) for edit in proposal.for_git):
-            yield "If you keep those NodePools in files, leave budgets out of them."
+            yield "If you keep the NodePools in files, leave budgets out of them."
     if any("disruption" in edit.patch.get("spec", {}) for edit in proposal.later):
         yield "The budgets that you added for noderotation are removed once its own are in place."
     if not suggestion.request.may_manage_budgets:
         yield (
-            "The hook server may not patch NodePools, so you have to keep their disruption budgets. The chart"
+            "noderotation may not patch NodePools, so you have to keep their disruption budgets. The chart"
             " value manageBudgets.enabled=true lets noderotation keep them."
         )
     first = (edit for edit in proposal.writes if edit not in proposal.later)

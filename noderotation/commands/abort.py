@@ -6,29 +6,30 @@ then rolls the rotation back as if it had timed out, and removes the annotation 
 
 from __future__ import annotations
 
-from typing import Final
+from contextlib import suppress
 
 import click
 
 from hooks import names
 from hooks.cluster.admin import AdminClient
+from hooks.cluster.errors import ClusterError
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.schedule import failure_pause
 from noderotation.console import print_result
 from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
 from noderotation.inputs.claim_names import claim_name_of
-
-_FAILURE_PAUSE_NOTE: Final = (
-    "An abort counts as a failed rotation, so the NodePool starts no new rotation until "
-    "surge.failurePause has passed."
-)
 
 
 @click.command(name="abort")
@@ -47,16 +48,39 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
         if claim is not None:
             claim = claim_name_of(cluster, claim)
         claims = _request_abort(cluster, pool, claim)
+        policy = _policy_of(cluster, pool)
     lines = [_describe_abort(pool, each) for each in claims]
     returning = [each.name for each in claims if _is_going_back(each)]
-    if len(returning) < len(claims):
-        lines.append(_FAILURE_PAUSE_NOTE)
+    lines.append(_describe_next_start(pool, policy, is_return=len(returning) == len(claims)))
     result: dict[str, object] = {"nodePool": pool, "nodeClaim": claims[0].name}
     if len(claims) > 1:
         result["nodeClaims"] = [each.name for each in claims]
     if returning:
         result["returning"] = returning
     print_result(output, result, "\n".join(lines))
+
+
+def _policy_of(cluster: AdminClient, name: str) -> Policy | None:
+    # The policy only improves the answer, and an abort needs no permission to read it.
+    with suppress(ClusterError):
+        pool = parse_named(parse_nodepool, "NodePool", cluster.read_nodepool(name))
+        policies = tuple(map(parse_policy, cluster.list_policies()))
+        return resolve_governance(policies, pool.labels).policy
+    return None
+
+
+def _describe_next_start(pool: str, policy: Policy | None, *, is_return: bool) -> str:
+    """Return when noderotation goes on to the next node, because an abort is easily taken for a pause."""
+    if is_return:
+        when = "as soon as the Pods are back"
+    elif policy is None:
+        when = "after the policy's surge.failurePause"
+    else:
+        when = f"{format_human_duration(failure_pause(policy))} after the rollback"
+    return (
+        f"The next rotation can start {when}. To prevent that, run"
+        f" `noderotation pause {pool} --for 2h`."
+    )
 
 
 def _is_going_back(claim: Claim) -> bool:
@@ -73,7 +97,7 @@ def _describe_abort(pool: str, claim: Claim) -> str:
     if claim.move is not None:
         return (
             f"{rotation} will be rolled back. noderotation evicts no further Pod from Node"
-            f" {claim.node_name}, and reopens it. Moved Pods that are failing go back at once."
+            f" {claim.node_name}, and uncordons it. Moved Pods that are failing go back at once."
             " The Node stays protected until each moved Pod is healthy or back."
         )
     return f"{rotation} will be rolled back."

@@ -12,8 +12,9 @@ from noderotation.forecast.inputs import pools_lacking_claims
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
-from noderotation.output.check import as_json, as_text
+from noderotation.output.check import as_json, as_short_text, as_text
 from noderotation.output.consolidation_advice import consolidation_advice
+from noderotation.output.layout import Screen
 
 
 @click.command(name="check")
@@ -23,7 +24,8 @@ from noderotation.output.consolidation_advice import consolidation_advice
     is_flag=True,
     help="Exit with status 1 also for warnings and notes, not just for problems that block rotations.",
 )
-def command(*, source: Source, strict: bool, output: str) -> None:
+@click.option("--all", "everything", is_flag=True, help="Print everything, instead of one screen.")
+def command(*, source: Source, strict: bool, everything: bool, output: str) -> None:
     """Check whether the maintenance windows leave enough time to rotate every node before it expires.
 
     The command reads RotationPolicies, NodePools and NodeClaims from the given files, or from the cluster
@@ -44,6 +46,8 @@ def command(*, source: Source, strict: bool, output: str) -> None:
     check_report = build_check_report(inputs, now)
     advice = consolidation_advice(inputs, now)
     text = as_text(check_report, advice, has_nodes=bool(inputs.claims))
+    if not everything and not Screen().holds(text):
+        text = as_short_text(check_report, advice)
     print_result(output, as_json(check_report, advice), text)
     if check_report.is_fatal or (strict and not check_report.is_clean):
         raise click.exceptions.Exit(1)

@@ -6,6 +6,7 @@ This module has the flags. The checks and their output are in :mod:`noderotation
 from __future__ import annotations
 
 import re
+import sys
 from pathlib import Path
 from typing import Final
 
@@ -15,6 +16,7 @@ from hooks import names
 from hooks.cluster.dry_run import DryRunClient
 from hooks.prometheus import Prometheus
 from hooks.setting_values import parse_prometheus_url
+from noderotation.console import print_text
 from noderotation.doctor.checks import DEFAULT_WAIT, run_checks
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.report import print_report
@@ -45,6 +47,10 @@ def _prometheus_url(_context: click.Context, _flag: click.Parameter, value: str)
         raise click.BadParameter(f"The value {error}.") from error
 
 
+def _prometheus(prometheus_url: str, prometheus_credentials_dir: Path | None) -> Prometheus:
+    return Prometheus(prometheus_url, prometheus_credentials_dir)
+
+
 @click.command(name="doctor")
 @click.argument("nodepools", nargs=-1, metavar="[NODEPOOL]...")
 @click.option(
@@ -72,7 +78,7 @@ def _prometheus_url(_context: click.Context, _flag: click.Parameter, value: str)
     type=click.IntRange(0, 3600),
     default=DEFAULT_WAIT,
     show_default=True,
-    help="The longest time to wait for Metacontroller's next call to the hook server.",
+    help="The longest time to wait for Metacontroller's next call to noderotation.",
 )
 @click.option(
     "--prometheus-url",
@@ -80,13 +86,17 @@ def _prometheus_url(_context: click.Context, _flag: click.Parameter, value: str)
     default="",
     callback=_prometheus_url,
     help="The address at which this machine reaches Prometheus, for the queries of safety.holdWhile. "
-    "By default, the command uses the hook server's address.",
+    "By default, the command uses noderotation's address.",
 )
 @click.option(
     "--prometheus-credentials-dir",
     metavar="DIRECTORY",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="A directory with the credentials for Prometheus, as the hook server has it.",
+    help="A directory with the credentials for Prometheus, as noderotation has it.",
+)
+@grouped("prometheus", _prometheus)
+@click.option(
+    "--all", "everything", is_flag=True, help="Print every check, instead of only the problems."
 )
 @cluster_flags
 def command(
@@ -95,14 +105,14 @@ def command(
     namespace: str,
     metacontroller_account: str,
     wait: int,
-    prometheus_url: str,
-    prometheus_credentials_dir: Path | None,
+    prometheus: Prometheus,
+    everything: bool,
     access: Access,
     output: str,
 ) -> None:
     """Verify that the installation can rotate nodes, without changing anything.
 
-    The command checks versions and permissions, that Metacontroller reaches the hook server, and that
+    The command checks versions and permissions, that Metacontroller reaches noderotation, and that
     the API server reaches the eviction webhook. It also sends the writes of a rotation as server-side
     dry runs, for each NODEPOOL. By default, it uses the NodePools that a RotationPolicy selects.
     It reports the NodePools that lack disruption budgets, and runs each query of safety.holdWhile.
@@ -110,10 +120,12 @@ def command(
     The exit status is 0 if every check passed or gave a warning, and 1 if a check failed. It is 3 if no
     check failed but some checks could not be made.
     """
+    if output == "text" and not everything and sys.stderr is not None and sys.stderr.isatty():
+        print_text("Checking, which can take a minute.", err=True)
     with access.connect() as cluster:
         installation = Installation(
             DryRunClient(cluster.connection), namespace, metacontroller_account, cluster.ca_file
         )
-        prometheus = Prometheus(prometheus_url, prometheus_credentials_dir)
-        status = print_report(run_checks(installation, nodepools, wait, prometheus), output)
+        checks = run_checks(installation, nodepools, wait, prometheus)
+        status = print_report(checks, output, everything=everything)
     raise click.exceptions.Exit(status)

@@ -32,7 +32,7 @@ from hooks.rotation.state.halt import describe_failure, halt_of
 from noderotation.console import print_note, print_result
 from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
-from noderotation.forecast.wording import local
+from noderotation.forecast.wording import local, named
 from noderotation.inputs.access import Access
 from noderotation.output.pause import describe_end
 
@@ -206,10 +206,12 @@ def _find_halt(cluster: AdminClient, pool: Pool) -> FailedRotations | None:
 
 def _describe_returns(pool: str, resumption: Resumption, *, dry_run: bool) -> Iterator[str]:
     verb = "Would end" if dry_run else "Ended"
-    for each in resumption.returns:
+    if resumption.returns:
+        last = resumption.returns[-1]
+        claims = named("NodeClaim", (each.claim for each in resumption.returns))
         yield (
-            f"{verb} the wait of NodeClaim {each.claim} and of its failed workloads, whose move went back"
-            f" on {local(each.at, UTC)}. {each.cause}"
+            f"{verb} the wait of {claims} and of the failed workloads. The last move went back on"
+            f" {local(last.at, UTC)}. {last.cause}"
         ).rstrip()
     for each in resumption.returning:
         yield (

@@ -7,7 +7,7 @@ nodes that are due for rotation will be rotated.
 from __future__ import annotations
 
 import sys
-from collections.abc import Container, Sequence
+from collections.abc import Callable, Container, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
@@ -53,6 +53,12 @@ from noderotation.output.status import status_text
     is_flag=True,
     help="Refresh the status until you press Ctrl-C. With --output json, each refresh prints one line.",
 )
+@click.option(
+    "--all",
+    "everything",
+    is_flag=True,
+    help="Print every detail instead of one screen, with the phases and reasons of the JSON output.",
+)
 @forecast_flags
 @output_flag("text", "json")
 def command(
@@ -61,6 +67,7 @@ def command(
     paths: tuple[str, ...],
     pool_flag: str | None,
     watch: bool,
+    everything: bool,
     source: Source,
     assumed: Assumptions,
     output: str,
@@ -74,27 +81,33 @@ def command(
     Give a NodePool's name (POOL) to see only that NodePool. Give files or folders to read them instead of
     the cluster. An argument is a file if it contains a slash or ends in a suffix such as .json or .yaml.
 
-    The column NEXT shows when the wait named in REASON ends, for example when a maintenance window opens.
-
-    The column LEFT counts the nodes that are due for rotation or are being rotated, and DONE estimates
-    when the last of these nodes will have been rotated. DONE leaves out nodes that will expire first. NEXT
-    and DONE are "unknown" while the NodePool is blocked and the block has no known end.
+    The column NEXT shows the next thing that will happen. LEFT counts the nodes that are due or are being
+    rotated, and DONE estimates when the last of them will have been rotated. DONE leaves out nodes that will
+    expire first. NEXT and DONE are "unknown" while the NodePool is blocked and the block has no known end.
     """
     arguments = () if pool is None else (pool, *paths)
     name, files = split_arguments(arguments) if pool_flag is None else (pool_flag, arguments)
     source = replace(source, files=(*source.files, *files))
+
+    def render() -> str:
+        report = _read_status(source, assumed, name)
+        if output == "json":
+            return to_json(status_json(report), indent=None if watch else 2)
+        text = status_text(report, everything=everything)
+        return f"{format_timestamp(report.now)}\n{text}\n" if watch else text
+
     with file_hint(name):
         if watch:
-            _watch(source, assumed, name, output)
+            _watch(source, render, output)
         else:
-            click.echo(_render_status(source, assumed, name, output, watching=False))
+            click.echo(render())
 
 
-def _watch(source: Source, assumed: Assumptions, pool: str | None, output: str) -> None:
+def _watch(source: Source, render: Callable[[], str], output: str) -> None:
     with suppress(KeyboardInterrupt):
         for iteration in source.poll():
             try:
-                text = _render_status(source, assumed, pool, output, watching=True)
+                text = render()
             except click.ClickException as error:
                 if not iteration:
                     raise
@@ -109,27 +122,19 @@ def _watch(source: Source, assumed: Assumptions, pool: str | None, output: str) 
             click.echo(text)
 
 
-def _render_status(
-    source: Source, assumed: Assumptions, pool_name: str | None, output: str, *, watching: bool
-) -> str:
+def _read_status(source: Source, assumed: Assumptions, pool_name: str | None) -> StatusReport:
     clock = source.reading_time()
-    if pool_name is None or source.files:
-        loaded, now = read_snapshot(source)
-        fleet = loaded.fleet
-        shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
-        pools = _statuses(fleet, shown, now, assumed)
-        drift = _drift_outlooks(fleet, shown, now, assumed)
-        gaps = protection_gaps(shown, fleet.policies, now)
-        notes = [note for note in loaded.inputs.notes if note.topic != "not running"]
-        report = StatusReport(now, pools, drift, gaps, notes)
-        report = report.during(standstill_of(loaded.heartbeat, clock))
-    else:
-        now = source.start()
-        report = _read_one_status(source, pool_name, now, assumed, clock)
-    if output == "json":
-        return to_json(status_json(report), indent=None if watching else 2)
-    text = status_text(report)
-    return f"{format_timestamp(now)}\n{text}\n" if watching else text
+    if pool_name is not None and not source.files:
+        return _read_one_status(source, pool_name, source.start(), assumed, clock)
+    loaded, now = read_snapshot(source)
+    fleet = loaded.fleet
+    shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
+    pools = _statuses(fleet, shown, now, assumed)
+    drift = _drift_outlooks(fleet, shown, now, assumed)
+    gaps = protection_gaps(shown, fleet.policies, now)
+    notes = [note for note in loaded.inputs.notes if note.topic != "not running"]
+    report = StatusReport(now, pools, drift, gaps, notes)
+    return report.during(standstill_of(loaded.heartbeat, clock))
 
 
 def _read_one_status(

@@ -11,7 +11,7 @@ from click.core import ParameterSource
 
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.name_lists import format_name_list
-from noderotation.apply.procedure import apply_suggestion, may_manage_budgets
+from noderotation.apply.procedure import Dialogue, apply_suggestion, may_manage_budgets
 from noderotation.console import to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
@@ -95,11 +95,17 @@ from noderotation.progress import progress_reporter
     help="With --apply, also lengthen expireAfter to four weeks after maxAge. A blocked node can then"
     " outlive maxAge by that long. This drifts all nodes once.",
 )
+@click.option(
+    "--all",
+    "everything",
+    is_flag=True,
+    help="Print the whole summary in a terminal too. With --apply, also print the manifests and each check.",
+)
 @source_flags
 @grouped("request", Request)
 @limited_forecast
 @output_flag("yaml", "json", "cost")
-def command(*, source: Source, request: Request, yes: bool, output: str) -> None:
+def command(*, source: Source, request: Request, yes: bool, everything: bool, output: str) -> None:
     """Print RotationPolicies that rotate your nodes in the hours that you allow.
 
     The command reads the given files, or else your cluster. It starts from the
@@ -135,14 +141,14 @@ def command(*, source: Source, request: Request, yes: bool, output: str) -> None
             request = replace(request, may_manage_budgets=may_manage)
         result = suggest(cluster, now, request, progress)
     if request.apply:
-        raise click.exceptions.Exit(apply_suggestion(result, source, asks=not yes))
+        raise click.exceptions.Exit(apply_suggestion(result, source, Dialogue(not yes, everything)))
     if output == "json":
         click.echo(to_json(suggestion_json(result)))
     elif output == "cost":
         click.echo(verdict_text(result))
         click.echo("# Omit `--output cost` to see the policies and the required steps.")
     else:
-        _print_policies(result)
+        _print_policies(result, everything=everything)
     if result.is_bad:
         raise click.exceptions.Exit(1)
 
@@ -169,12 +175,12 @@ def _check_apply_flags(source: Source, *, yes: bool) -> None:
         )
 
 
-def _print_policies(result: Suggestion) -> None:
+def _print_policies(result: Suggestion, *, everything: bool) -> None:
     """Print the policies and their summary, which is shortened if it would overflow the terminal."""
     policies = (policies_yaml(result), False)
     summary = [(verdict_text(result), True), (details_text(result), True)]
     is_long = sum(len(text.splitlines()) for text, _ in summary) > SCREEN_HEIGHT
-    if is_long and sys.stdout.isatty() and sys.stderr.isatty():
+    if is_long and not everything and sys.stdout.isatty() and sys.stderr.isatty():
         summary = [(brief_text(result), True)]
     parts = [*summary, policies]
     # In a terminal, the rest would push the verdict off the screen.

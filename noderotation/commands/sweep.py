@@ -159,8 +159,8 @@ def _print_changes(changes: tuple[Change, ...], drift: Unblocked, request: _Requ
     texts = [_format_change(change, dry_run=dry_run) for change in changes]
     height = len(list(fit_lines(texts, terminal_width())))
     height += sum(len(edit.diff()) + 1 for edit in drift.edits)
-    if height > SCREEN_HEIGHT // 2 and not (dry_run or request.everything):
-        _print_summary(changes, drift)
+    if height > SCREEN_HEIGHT // 2 and not request.everything:
+        _print_summary(changes, drift, dry_run=dry_run)
     else:
         for text in texts:
             print_text(text)
@@ -170,16 +170,19 @@ def _print_changes(changes: tuple[Change, ...], drift: Unblocked, request: _Requ
     print_verbatim(change_lines(drift.for_git))
 
 
-def _print_summary(changes: tuple[Change, ...], drift: Unblocked) -> None:
+def _print_summary(changes: tuple[Change, ...], drift: Unblocked, *, dry_run: bool) -> None:
+    remove, delete = ("Would remove", "Would delete") if dry_run else ("Removed", "Deleted")
     cleaned = Counter(change.kind for change in changes if change.keys)
     if cleaned:
         objects = ", ".join(counted(count, kind) for kind, count in cleaned.items())
-        print_text(f"Removed noderotation's annotations and labels from {objects}.")
+        print_text(f"{remove} noderotation's annotations and labels from {objects}.")
     if deleted := sum(not change.keys for change in changes):
-        print_text(f"Deleted {counted(deleted, 'placeholder Pod')}.")
+        print_text(f"{delete} {counted(deleted, 'placeholder Pod')}.")
     if drift.edits:
         pools = named_pools(edit.name for edit in drift.edits)
-        print_text(f"Removed noderotation's disruption budgets from {pools}.")
+        print_text(f"{remove} noderotation's disruption budgets from {pools}.")
+    if dry_run:
+        print_text("Add --all to see every change.")
 
 
 def _drift_json(drift: Unblocked) -> dict[str, object]:

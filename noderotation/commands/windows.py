@@ -29,6 +29,8 @@ from noderotation.flags.values import duration_flag
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
+from noderotation.output.layout import Screen
+from noderotation.output.one_screen import Part, one_screen
 
 _DEFAULT_LOOKAHEAD: Final = timedelta(days=30)
 _SECOND: Final = timedelta(seconds=1)
@@ -43,10 +45,14 @@ _MINUTE: Final = timedelta(minutes=1)
     least=timedelta.resolution,
     most=timedelta(days=3660),
     problem="The duration must be greater than zero and at most ten years.",
-    help="How far ahead to list windows. The default is 30d.",
+    help="How far ahead to list windows. The default is 30d, or as many as fit on one screen.",
 )
-def command(*, source: Source, ahead: timedelta | None, output: str) -> None:
+@click.option(
+    "--all", "everything", is_flag=True, help="Print every window, instead of one screen."
+)
+def command(*, source: Source, ahead: timedelta | None, everything: bool, output: str) -> None:
     """Show when the maintenance windows of each RotationPolicy are open."""
+    screen = Screen(unlimited=everything or ahead is not None)
     now, ahead = parse_at_flag(source.at), ahead or _DEFAULT_LOOKAHEAD
     inputs = read_inputs(source, print_note)
     policies = inputs.policies
@@ -54,7 +60,7 @@ def command(*, source: Source, ahead: timedelta | None, output: str) -> None:
         if note.topic in {"wrong kind", "overlay"}:
             print_note(note.text)
     valid = [policy for policy in policies if isinstance(policy, Policy)]
-    text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
+    text = "\n".join(one_screen([_policy_parts(each, now, ahead) for each in valid], screen))
     if not policies:
         text = "The cluster has no RotationPolicy."
     print_result(output, {"policies": [_as_json(policy, now, ahead) for policy in valid]}, text)
@@ -97,7 +103,7 @@ def _upcoming_occurrences(
     return occurrences(policy.windows, now, until)
 
 
-def _format_policy(policy: Policy, now: datetime, ahead: timedelta) -> str:
+def _policy_parts(policy: Policy, now: datetime, ahead: timedelta) -> list[Part]:
     lines = [f"policy {policy.name}: {_format_state(policy, now)}"]
     if policy.suspend:
         lines.append(
@@ -114,12 +120,12 @@ def _format_policy(policy: Policy, now: datetime, ahead: timedelta) -> str:
         if figures.continuous
         else f"  Windows open at most {format_human_duration(figures.period)} apart."
     )
-    lines += [
-        _format_occurrence(policy, occurrence)
-        for occurrence in _upcoming_occurrences(policy, now, ahead)
-    ]
     # An exclusion's reason can contain a line break.
-    return "\n".join(map(printable, lines))
+    parts = [Part(1, [list(map(printable, lines))])]
+    # The policies take turns, so that each shows its next windows.
+    for rank, occurrence in enumerate(_upcoming_occurrences(policy, now, ahead), 2):
+        parts.append(Part(rank, [[_format_occurrence(policy, occurrence)]]))
+    return parts
 
 
 def _format_state(policy: Policy, now: datetime) -> str:

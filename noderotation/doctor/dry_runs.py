@@ -494,7 +494,7 @@ def _placeholder_fix(refusal: str, namespace: str, user: str) -> str:
         f"Exempt the namespace {namespace} from the policy that the refusal names. If the policy "
         "requires a label, an annotation or a registry, you can instead set "
         "NODEROTATION_PLACEHOLDER_LABELS, NODEROTATION_PLACEHOLDER_ANNOTATIONS or "
-        "NODEROTATION_PLACEHOLDER_IMAGE for the hook server."
+        "NODEROTATION_PLACEHOLDER_IMAGE on noderotation-hooks."
     )
 
 

@@ -61,14 +61,14 @@ def _check(
     address = _address_of_server(installation, own)
     if not address:
         return failed(
-            f"{subject} blocks all rotations, because the hook server has no address of Prometheus.",
+            f"{subject} blocks all rotations, because noderotation has no address of Prometheus.",
             f"Set {_URL.variable}, or prometheus.url in the Helm release.",
         )
     # The hook server can fail where this command succeeds, for example because of a NetworkPolicy.
     if reported := _reported_error(installation, policy, query):
         return failed(
-            f"{subject} fails in the hook server, so no node is rotated.",
-            "Correct the query, or the hook server's address, credentials or NetworkPolicy.",
+            f"{subject} fails in noderotation, so no node is rotated.",
+            "Correct the query, or noderotation's address, credentials or NetworkPolicy.",
             reported,
         )
     result = _run(installation, own, address, query)

@@ -49,7 +49,7 @@ _CAUSES: Final = (
     "metacontroller, allow its namespace in the NetworkPolicy noderotation-hooks."
 )
 _UNAUTHORIZED_FIX: Final = (
-    "Metacontroller sends a different token than the hook server expects. Replace the token as "
+    "Metacontroller sends a different token than noderotation expects. Replace the token as "
     "docs/guides/upgrade.md describes."
 )
 
@@ -212,23 +212,27 @@ def judge_calls(calls: Counts, wait: float, resync: int) -> Outcome:
     """
     errors = sorted({status for _, _, status in calls} - {_OK})
     refusal = f"HTTP status {', '.join(errors)}"
-    fix = _UNAUTHORIZED_FIX if _UNAUTHORIZED in errors else "The hook server's log gives the cause."
+    fix = (
+        _UNAUTHORIZED_FIX
+        if _UNAUTHORIZED in errors
+        else "The log of noderotation-hooks gives the cause."
+    )
     if any(sync and status == _OK for _, sync, status in calls):
-        message = "The hook server answered a NodePool sync from Metacontroller during this check."
+        message = "noderotation answered a call from Metacontroller during this check."
         if errors:
             return warning(f"{message} Other calls failed.", fix, refusal)
         return passed(message)
     if errors:
-        return failed("Metacontroller reaches the hook server, but the calls fail.", fix, refusal)
-    message = f"Metacontroller completed no NodePool sync in {wait:g} seconds."
+        return failed("Metacontroller reaches noderotation, but the calls fail.", fix, refusal)
+    message = f"Metacontroller completed no call about a NodePool in {wait:g} seconds."
     if not resync or wait < resync + RESYNC_MARGIN:
         raise CannotCheck(
-            f"{message} An idle NodePool can be without a sync for that long.",
+            f"{message} An idle NodePool can be without a call for that long.",
             f"Pass --wait {resync + RESYNC_MARGIN} or more."
             if resync
             else "Set resyncPeriodSeconds in the DecoratorController, as the manifests do.",
         )
-    return failed(f"{message} It should sync each NodePool every {resync} seconds.", _CAUSES)
+    return failed(f"{message} It should call for each NodePool every {resync} seconds.", _CAUSES)
 
 
 def _sync_errors(installation: Installation, *, reached: bool) -> Outcome:

@@ -39,25 +39,25 @@ def judge_traces(installation: Installation, period: timedelta) -> Outcome:
     for program in programs:
         if not program.ready_pods:
             return failed(
-                f"Metacontroller cannot call the hook server, because no Pod of {program.name} is Ready.",
+                f"Metacontroller cannot call noderotation, because no Pod of {program.name} is Ready.",
                 f"Run 'kubectl --namespace {program.namespace} get pods', and read the Pod's log.",
             )
     _require_current_statuses(installation, now)
     last_sync = max(_nodepool_sync_times(installation), default=None)
     if last_sync is None:
         raise CannotCheck(
-            "No NodeInventory and no Event shows that the hook server has ever synced a NodePool.",
+            "No NodeInventory and no Event shows that noderotation has ever handled a NodePool.",
             "Make sure that a RotationPolicy selects a NodePool, and that the history is not turned off.",
         )
     _require_no_error_since(installation, last_sync, now)
     started = max(program.ready_since for program in programs)
     if last_sync < started and now < started + period:
         raise CannotCheck(
-            "Metacontroller or the hook server has only just started, so a failure may not show yet.",
+            "Metacontroller or noderotation has only just started, so a failure may not show yet.",
             f"{_RUN_AGAIN} in {(started + period - now).seconds + 1} seconds.",
         )
     return passed(
-        "Every RotationPolicy has a current status, the hook server last recorded a NodePool sync at "
+        "Every RotationPolicy has a current status, noderotation last handled a NodePool at "
         f"{last_sync:%Y-%m-%d %H:%M:%S} UTC, and Metacontroller is Ready and reports no newer error. "
         "The call counters were not available through the API server's proxy."
     )

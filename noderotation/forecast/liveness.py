@@ -14,7 +14,7 @@ _PATIENCE: Final[timedelta] = 3 * DEFAULT_RESYNC_DELAY
 """A heartbeat is due every minute. One may be lost, and Metacontroller may have to restart."""
 RESTART: Final = NextStep(
     Action.INVESTIGATE,
-    "Get the hook server and Metacontroller running again. To find out which one is down, run:",
+    "Get noderotation and Metacontroller running again. To find out which one is down, run:",
     "noderotation doctor",
 )
 
@@ -40,7 +40,7 @@ class Standstill:
     def message(self) -> str:
         """The sentences with which ``status`` begins."""
         return (
-            f"noderotation is not running: it has synced no NodePool since {local(self.since, UTC)}"
+            f"noderotation is not running: it has checked no NodePool since {local(self.since, UTC)}"
             f" ({roughly(self.length)} ago). No rotation continues, and no Pod goes back. Any forecast"
             " assumes that it runs again."
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, tzinfo
 from typing import Final
 
@@ -31,6 +31,7 @@ from noderotation.forecast.model.engine.event_queue import ProgressCallback
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.job_ends import SHORTEST_REST
 from noderotation.forecast.model.engine.simulated_node import Assumptions, SimulatedNode
+from noderotation.forecast.model.engine.starting_pods import with_started_pods
 from noderotation.forecast.model.plan.bottleneck import describe_strict_pdb
 from noderotation.forecast.model.plan.draining import DrainingNode, draining_nodes
 from noderotation.forecast.model.plan.move_status import (
@@ -117,6 +118,7 @@ def build_report(
     Raise :class:`noderotation.forecast.model.engine.event_queue.ForecastTooLarge` if the forecast has too
     many rotations and expiries to simulate.
     """
+    cluster = replace(cluster, fleet=with_started_pods(cluster.fleet, now))
     forecast = build_plan(cluster.fleet, now, assumed, progress)
     alone = build_alone(cluster.fleet, now, assumed)
     lives = {each.pool.name: each.lives for each in (*alone.pools, *forecast.pools)}
@@ -154,7 +156,7 @@ def build_report(
         if each.life and (change := each.life.by_calendar)
     )
     notes += _assumption_notes(cluster.fleet, forecast, alone)
-    notes[:0] = _endless_pod_notes(forecast)
+    notes[:0] = _endless_pod_notes(cluster.fleet, forecast)
     notes += _volume_notes(cluster.fleet, comparison)
     if cluster.fleet.drain_rules.is_preview:
         # Short outputs show only the first notes.
@@ -268,9 +270,18 @@ def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
         )
 
 
-def _endless_pod_notes(plan: Plan) -> Iterator[Note]:
+def _endless_pod_notes(fleet: Fleet, plan: Plan) -> Iterator[Note]:
+    every_pod = (pod for own in fleet.pods.values() for pod in own)
+    without_job = {pod.key for pod in every_pod if pod.controller_kind not in {"", "Job"}}
     for each in plan.pools:
-        waits = (wait for life in each.lives for wait in life.load.hazards if wait.is_estimate)
+        waits = [wait for life in each.lives for wait in life.load.hazards if wait.is_estimate]
+        finishing = {wait.hazard.pod for wait in waits if wait.until != NEVER}
+        if plan.assumed.job_time is None and (young := sorted(finishing & without_job)):
+            yield Note(
+                f"The plan assumes that Pod {format_name_list(young, 1)} finishes, although it belongs to no"
+                f" Job. If it never does, label it {names.AWAIT_LABEL}=false.",
+                each.pool.name,
+            )
         if pods := sorted({wait.hazard.pod for wait in waits if wait.until == NEVER}):
             yield Note(
                 f"The plan assumes that Pod {format_name_list(pods, 1)} will never finish, so rotations"

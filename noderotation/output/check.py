@@ -14,10 +14,11 @@ from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.windows import HORIZON, occurrences
 from noderotation.forecast.check_report import PoolSchedule, Report, Row
 from noderotation.forecast.node_life import Change, format_life
-from noderotation.forecast.wording import counted
+from noderotation.forecast.wording import counted, named_pools
 from noderotation.output.consolidation_advice import Advice, advice_lines
-from noderotation.output.layout import SCREEN_HEIGHT
+from noderotation.output.layout import SCREEN_HEIGHT, Screen
 from noderotation.output.members import finding_fields
+from noderotation.output.one_screen import SEE_ALL, Part, one_screen, paragraph
 from noderotation.output.protection import gap_fields
 from noderotation.wrapping import fit_lines, terminal_width
 
@@ -105,6 +106,60 @@ def as_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) -> str
     if sum(1 for block in blocks for _ in fit_lines(block, terminal_width())) >= SCREEN_HEIGHT:
         blocks.sort(key=lambda block: any(line.startswith("  FATAL") for line in block))
     return "\n".join([*(line for block in blocks for line in block), _summary_line(report)])
+
+
+def as_short_text(report: Report, advice: Sequence[Advice]) -> str:
+    """Return the report on one screen: the problems, the worst first, and then the verdict on the windows."""
+    screen = Screen()
+    problems: list[Part] = []
+    for rank, severity in enumerate(_SEVERITY_LABELS, 1):
+        alike = defaultdict(list)
+        for row in (row for row in report.rows if row.finding.severity == severity):
+            alike[row.finding.code, "" if row.pool else row.policy].append(row)
+        problems += (paragraph(rank, _describe_rows(e), screen, least=3) for e in alike.values())
+    pools_by_schedule = defaultdict(list)
+    pools_by_verdict = defaultdict(list)
+    for entry in report.figures:
+        codes = {row.finding.code for row in report.rows if row.pool == entry.pool}
+        verdict, *schedule = _describe_schedule(entry, codes)
+        pools_by_verdict[verdict.partition(" See the ")[0]].append(entry.pool)
+        pools_by_schedule[" ".join(schedule)].append(entry.pool)
+    others = [f"{named_pools(pools, 3)}: {text}" for text, pools in pools_by_verdict.items()]
+    if advice:
+        others.append(_short_advice(report, advice))
+    # A dump has many kinds that this command does not need.
+    others += (f"note: {note}" for note in report.notes if note.topic != "ignored objects")
+    schedules = (f"{named_pools(pools, 3)}: {text}" for text, pools in pools_by_schedule.items())
+    topics = [
+        problems,
+        [paragraph(3, text, screen) for text in others],
+        [paragraph(4, text, screen) for text in schedules],
+        [paragraph(0, _summary_line(report), screen)],
+    ]
+    lines = one_screen(topics, screen, height=SCREEN_HEIGHT - 1)
+    return "\n".join(lines if lines[-1] == SEE_ALL else [*lines, SEE_ALL])
+
+
+def _short_advice(report: Report, advice: Sequence[Advice]) -> str:
+    """Return the advice on consolidation without its disruption budgets."""
+    text = "Consolidation can run during rotations. Set manageBudgets: true to pause it."
+    exposed = [each.pool for each in advice if each.pool and each.pool in report.gaps]
+    if not exposed:
+        return text
+    return f"{named_pools(exposed, 3)} {'are' if exposed[1:] else 'is'} not protected. {text}"
+
+
+def _describe_rows(rows: Sequence[Row]) -> str:
+    """Return one message for the findings with the same code."""
+    first = rows[0]
+    pools = {row.pool for row in rows if row.pool}
+    place = named_pools(pools, 3) if pools else _subject_of(first)
+    if len(pools) > 1 and len({row.finding.message for row in rows}) > 1:
+        place += f". For example, in {first.pool}"
+    label = _SEVERITY_LABELS[first.finding.severity].strip()
+    # A policy can have several invalid fields, which all have the same code.
+    messages = dict.fromkeys(row.finding.message for row in rows if row.pool == first.pool)
+    return f"{label} {first.finding.code} for {place}: {' '.join(messages)}"
 
 
 def _by_subject(rows: Iterable[Row]) -> list[list[str]]:

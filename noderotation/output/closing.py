@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 
 from hooks.rotation.checks.may_move.drain_blockers import join_first
 from hooks.rotation.model.durations import format_human_duration
+from noderotation.forecast.model.engine.closing import ClosedNode
 from noderotation.forecast.model.engine.simulated_node import Attempt, SimulatedNode
 from noderotation.forecast.model.plan.plan import Plan, PoolPlan
 from noderotation.forecast.model.status.pool_status import PoolStatusReport
@@ -55,23 +56,26 @@ def attempt_fields(attempt: Attempt) -> dict[str, object]:
     return {} if attempt.closed is None else {"closedAt": attempt.closed}
 
 
-def status_lines(status: PoolStatusReport, now: datetime) -> list[str]:
-    """Return a line for each closed Node of a NodePool, with the Pods that its rotation waits for."""
+def status_lines(nodes: Iterable[ClosedNode], now: datetime) -> list[str]:
+    """Return a line for each of the closed Nodes, which says why it is closed."""
     lines = []
-    for each in status.closed:
-        state = "is closed" if each.since is None else "has been closed"
-        span = "" if each.since is None else f" for {roughly(max(now - each.since, timedelta()))}"
-        pods = join_first([f"Pod {pod}" for pod in each.pods])
-        wait = f"Its rotation waits for {pods}." if pods else "Its Jobs have finished."
-        why = wait
-        if each.faulty:
-            why = "It appears to be faulty, and is reopened when the halt ends."
-        elif each.move is not None:
-            why = (
-                f"The move of NodeClaim {each.move} keeps Pods off it, because they may fail there."
-            )
-        lines.append(f"Node {each.node} (NodeClaim {each.claim}) {state} to new Pods{span}. {why}")
+    for each in nodes:
+        state = "takes no new Pods"
+        if each.since is not None:
+            state = f"has taken no new Pods for {roughly(max(now - each.since, timedelta()))}"
+        lines.append(f"Node {each.node} (NodeClaim {each.claim}) {state}. {_why_closed(each)}")
     return lines
+
+
+def _why_closed(node: ClosedNode) -> str:
+    if node.faulty:
+        return "It appears to be faulty, and is released when the halt ends."
+    if node.is_suspect:
+        return f"Pods of NodeClaim {node.move} have failed there."
+    if node.move is not None:
+        return f"It is reserved for the move of NodeClaim {node.move}."
+    pods = join_first([f"Pod {pod}" for pod in node.pods])
+    return f"Its rotation waits for {pods}." if pods else "Its Jobs have finished."
 
 
 def planned_lines(status: PoolStatusReport, now: datetime) -> Iterator[str]:
@@ -81,11 +85,11 @@ def planned_lines(status: PoolStatusReport, now: datetime) -> Iterator[str]:
     first, *later = status.planned_closings
     when = f"in {roughly(first.at - now)}" if first.at > now else "now"
     others = (
-        f" Later closings are planned for {counted(len(later), 'other node')}, which"
+        f" The same is planned for {counted(len(later), 'other node')}, which"
         " `noderotation plan --all` lists."
     )
     yield (
-        f"Node {first.node} (NodeClaim {first.claim}) will be closed to new Pods {when}, so that its"
+        f"Node {first.node} (NodeClaim {first.claim}) stops taking new Pods {when}, so that its"
         f" Jobs can finish.{others if later else ''}"
     )
 

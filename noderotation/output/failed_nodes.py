@@ -33,6 +33,8 @@ def headline(nodes: Sequence[FailedNode]) -> str:
     failing = sum(node.last.kind is FailureKind.MOVE_FAILING for node in nodes)
     if failing == len(nodes):
         verb = "is failing"
+    elif all(node.last.is_abort for node in nodes):
+        verb = "was aborted"
     elif failing:
         verb = "has failed or is failing"
     else:
@@ -63,6 +65,8 @@ def _what_happened(node: FailedNode, zone: tzinfo) -> str:
         return f"The move of {claim} has failed, and is going back ({count})."
     if node.last.kind is FailureKind.MOVE_RETURNED:
         return f"The move of {claim} went back{when} ({count})."
+    if node.last.is_abort:
+        return f"The rotation of {claim} was rolled back{when}."
     return f"The rotation of {claim} failed{when} ({count})."
 
 

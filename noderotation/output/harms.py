@@ -59,7 +59,16 @@ def harms_of(report: Report) -> Iterator[Harm]:
     """Yield one entry for each kind of problem, the most harmful first."""
     # The outputs have a headline of their own for drift.
     seen: set[str] = {ObjectCode.KARPENTER_REPLACES_DRIFTED, ObjectCode.DRIFTED_NODES_STAY}
-    for source in (_fatal, _stuck_now, pod_harms, _late_nodes, _single_replicas, _warnings):
+    sources = (
+        _fatal,
+        _stuck_now,
+        pod_harms,
+        _late_nodes,
+        _no_way_back,
+        _single_replicas,
+        _warnings,
+    )
+    for source in sources:
         for harm in source(report):
             # Each NodePool with late nodes needs its own change.
             if harm.code not in seen or source is _late_nodes:
@@ -191,6 +200,13 @@ def _late_nodes(report: Report) -> Iterator[Harm]:
             f"{message} Add `--node {life.claim.name}` for details.",
             with_names(trouble.advice, trouble.code, life),
         )
+
+
+def _no_way_back(report: Report) -> Iterator[Harm]:
+    """Yield the Pods that would stay down after a failed move, which is worse than their planned restart."""
+    if risks := [risk for risk in report.risks if risk.code == pod_risks.PDB_BLOCKS_RETURN]:
+        message = f"If its move fails, Pod {risks[0].pod.key} {risks[0].detail}."
+        yield Harm(risks[0].code, message + _more(len(risks), "Pod"))
 
 
 def _single_replicas(report: Report, only: Workload | None = None) -> Iterator[Harm]:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from noderotation.console import printable as printable  # noqa: PLC0414 - part of this module's interface
 from noderotation.forecast.wording import counted, short_node_name
-from noderotation.wrapping import STANDARD_WIDTH, terminal_width, width_of, wrap
+from noderotation.wrapping import STANDARD_WIDTH, fit_lines, terminal_width, width_of, wrap
 
 SCREEN_HEIGHT: Final = 23
 """The lines that an answer may take, which leaves one line of a small terminal for the prompt."""
@@ -81,6 +81,10 @@ class Screen:
     def height(self, lines: Iterable[str]) -> int:
         """Return how many lines of the screen the text takes, including lines that the terminal wraps."""
         return sum(max(1, -(-width_of(line) // self.width)) for line in lines)
+
+    def holds(self, text: str) -> bool:
+        """Return whether the text fits on the screen once its long lines are wrapped."""
+        return self.height(fit_lines(text.split("\n"), self.width)) <= SCREEN_HEIGHT
 
     def fits(self, lines: Sequence[str]) -> bool:
         """Return whether no line is wider than the screen."""

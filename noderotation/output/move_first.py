@@ -5,9 +5,10 @@ A NodePool with another strategy gets neither.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.reasons import Reason
 from noderotation.forecast.model.engine.active_rotations import ActiveRotation
 from noderotation.forecast.model.engine.causes import with_period
@@ -20,6 +21,13 @@ from noderotation.forecast.wording import counted, roughly
 _DESCRIBED_REASONS: Final = frozenset(
     {Reason.MOVING_PODS, Reason.RETURNING, Reason.REPEATED_RETURNS, Reason.MOVE_NOT_PERMITTED}
 )
+_PASSING_STOPS: Final[Mapping[str, str]] = {
+    Reason.FROZEN: "a pause",
+    Reason.ON_HOLD: "a hold",
+    Reason.HALTED: "a halt",
+    Reason.SUSPENDED: "a suspension",
+    Reason.EXCLUDED: "an exclusion",
+}
 
 
 def describe_move(progress: RotationProgress) -> str:
@@ -40,8 +48,7 @@ def describe_move(progress: RotationProgress) -> str:
         )
         return " ".join(filter(None, sentences))
     if move.stopped is not None:
-        because = f", because {move.cause}" if move.cause else ""
-        text = with_period(f"{subject} has stopped{because}") + (
+        text = with_period(f"{subject} {_describe_stop(move)}") + (
             f" Node {claim.node_name} is not deleted, and stays protected until each moved Pod is healthy"
             " or back."
         )
@@ -57,6 +64,13 @@ def describe_move(progress: RotationProgress) -> str:
     return text
 
 
+def _describe_stop(move: MoveState) -> str:
+    # A stop is final, but these causes can end. The stored sentence would then no longer be true.
+    if passing := _PASSING_STOPS.get(move.stop_reason):
+        return f"was stopped by {passing}"
+    return f"has stopped, because {move.cause}" if move.cause else "has stopped"
+
+
 def status_lines(status: PoolStatusReport) -> Iterator[str]:
     """Yield what keeps the NodePool from moving Pods, and a line for each node whose move went back."""
     if status.safety.move_problem:
@@ -65,11 +79,14 @@ def status_lines(status: PoolStatusReport) -> Iterator[str]:
     rotations = (each.rotation for each in status.rotations)
     returning = {each.claim.name for each in rotations if each.move and each.move.returned}
     returned = [each for each in status.safety.returned if each.claim.name not in returning]
-    yield from (each.description for each in returned)
+    returned.sort(key=lambda each: each.last.at, reverse=True)
+    # The earlier returns come last, because they usually have the same cause.
+    yield from (each.description for each in returned[:1])
     if status.safety.pool_wait is not None:
         yield status.safety.pool_wait.description
     if returned:
-        yield f"After a repair, `noderotation resume {status.pool}` skips the wait."
+        yield f"After your fix, `noderotation resume {status.pool}` skips the wait."
+    yield from (each.description for each in returned[1:])
 
 
 def repeats_detail(status: PoolStatusReport) -> bool:

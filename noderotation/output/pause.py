@@ -31,7 +31,7 @@ def describe_end(freeze: ParsedTime) -> str:
     """Return a phrase such as "until Mon 2026-11-02 08:00 UTC" for a freeze that is in effect."""
     if isinstance(freeze, datetime):
         return f"until {local(freeze, UTC)}"
-    return "indefinitely (the freeze annotation is not a valid time)"
+    return "indefinitely (the annotation noderotation.io/freeze is not a valid time)"
 
 
 def change_sentences(
@@ -110,7 +110,7 @@ def _describe_rotations(effects: PauseEffects) -> Iterator[str]:
         )
     if effects.moving:
         yield (
-            f"noderotation stops moving Pods off these nodes, and reopens them: {_names(effects.moving)}."
+            f"noderotation stops moving Pods off these nodes, and uncordons them: {_names(effects.moving)}."
             " Moved Pods that fail still go back. Each node stays protected until its moved Pods are"
             " healthy or back."
         )

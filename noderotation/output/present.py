@@ -9,35 +9,41 @@ from typing import Final
 from hooks.rotation.model.present import Present, combine
 from noderotation.forecast.wording import named
 from noderotation.output.layout import Screen, printable
+from noderotation.output.one_screen import Part, paragraph
 
 _MAX_WORKLOADS: Final = 10
-_MAX_STOPS: Final = 5
+_WORKLOADS_ON_ONE_SCREEN: Final = 4
+_STOPS_ON_ONE_SCREEN: Final = 3
 
 
-def present_lines(by_pool: Mapping[str, Present], now: datetime, screen: Screen) -> list[str]:
-    """Return the opening lines about all NodePools, or none if there is nothing to report."""
+def present_parts(by_pool: Mapping[str, Present], now: datetime, screen: Screen) -> list[Part]:
+    """Return the opening about all NodePools, or no part if there is nothing to report."""
     present = combine(by_pool, now)
     if present.is_quiet:
         return []
-    texts = list(present.describe_workloads(_MAX_WORKLOADS))
+    most = _MAX_WORKLOADS if screen.unlimited else _WORKLOADS_ON_ONE_SCREEN
+    parts = [paragraph(0, text, screen) for text in present.describe_workloads(most)]
     if present.cause:
-        texts.append(f"Cause: {present.cause}")
-    texts += (f"Stopped: {stop}" for stop in present.stops[:_MAX_STOPS])
-    if omitted := len(present.stops[_MAX_STOPS:]):
-        texts.append(f"Stopped: {omitted} more. Add --pool NAME to see those of one NodePool.")
+        parts.append(paragraph(0, f"Cause: {present.cause}", screen, least=2))
+    stops = present.stops
+    if not screen.unlimited:
+        # Among several NodePools, the table shows in less space which of them are stopped.
+        stops = stops[: _STOPS_ON_ONE_SCREEN if len(by_pool) == 1 else 1]
+    parts += (paragraph(0, f"Stopped: {stop}", screen, least=2) for stop in stops)
+    if omitted := len(present.stops) - len(stops):
+        parts.append(paragraph(0, f"Stopped: {omitted} more, which --all lists.", screen))
     step = present.step
-    others = [n for n, each in by_pool.items() if each.step.needs_a_person and each.step != step]
     own = [name for name, each in by_pool.items() if each.step == step]
     where = f", for {named('NodePool', own)}" if len(own) < len(by_pool) else ""
-    texts.append(f"Next step{where}: {step.text}")
-    lines = [line for text in texts for line in screen.wrap(text, "", "  ")]
+    parts.append(paragraph(0, f"Next step{where}: {step.text}", screen))
     if step.command:
         # The command gets a line of its own, so that it can be copied.
-        lines.append(f"    {printable(step.command)}")
+        parts.append(Part(0, [[f"    {printable(step.command)}"]]))
+    others = [n for n, each in by_pool.items() if each.step.needs_a_person and each.step != step]
     if others:
         then = f"Then run `noderotation status POOL` for {named('NodePool', others)}."
-        lines += screen.wrap(then, "", "  ")
-    return lines
+        parts.append(paragraph(0, then, screen))
+    return parts
 
 
 def present_fields(present: Present) -> dict[str, object]:

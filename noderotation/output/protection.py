@@ -9,6 +9,7 @@ from typing import Final
 from hooks.rotation.disruption.protection import Gap
 from noderotation.forecast.wording import named_pools
 from noderotation.output.layout import Screen, printable
+from noderotation.output.one_screen import Part
 
 _MAX_GROUPS: Final = 3
 
@@ -27,7 +28,18 @@ def gap_sentences(gaps: Mapping[str, Gap]) -> list[str]:
     return [f"{subject} {gap.message}" for subject, gap in gap_groups(gaps)]
 
 
-def gap_lines(gaps: Mapping[str, Gap], screen: Screen) -> list[str]:
+def gap_parts(gaps: Mapping[str, Gap], screen: Screen) -> list[Part]:
+    """Return the gaps as one part, whose shortest form only names the NodePools."""
+    if not gaps:
+        return []
+    verb = "are" if len(gaps) > 1 else "is"
+    brief = f"{named_pools(gaps, _MAX_GROUPS)} {verb} not protected from Karpenter."
+    # Beside several NodePools' problems, the table matters more than the advice.
+    rank = 1 if len(gaps) == 1 else 3
+    return [Part(rank, [_gap_lines(gaps, screen), screen.wrap(brief, "", "  ")], is_required=True)]
+
+
+def _gap_lines(gaps: Mapping[str, Gap], screen: Screen) -> list[str]:
     """Return the first few gaps. Each disruption budget gets a line of its own, so that it can be copied."""
     groups = list(gap_groups(gaps))
     lines = []

@@ -107,7 +107,7 @@ def _window_remark(pool: PoolPlan, window: WindowDemand) -> str:
         return (
             f"{part} is excluded (spec.exclusions)"
             if window.excluded
-            else f"the NodePool is frozen during {part}"
+            else f"the NodePool is paused during {part}"
         )
     if window.soaks:
         return "Drifted nodes wait for the soak (spec.drift.soak)"

@@ -207,7 +207,7 @@ def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo
 
 def _closing_phrase(closed: datetime | None, time_zone: tzinfo) -> Iterator[str]:
     if closed is not None:
-        yield f"closed to new Pods from {local(closed, time_zone, '%a %d %b %H:%M %Z')}"
+        yield f"taking no new Pods from {local(closed, time_zone, '%a %d %b %H:%M %Z')}"
 
 
 def claim_and_node(claim: str, node: str) -> str:
@@ -457,11 +457,10 @@ def _describe_successor(flight: ActiveRotation) -> str:
         successor = "No successor has been found yet."
     else:
         successor = "No new node is known for this rotation."
-    if flight.is_canary:
-        successor += (
-            " This rotation tests a new node image or NodePool template, so no other rotation "
-            "starts."
-        )
+    if flight.tests_a_change:
+        successor += " This is the canary of a new image or template, so no other rotation starts."
+    elif flight.is_canary:
+        successor += " The other rotations start after this one."
     elif flight.lane.has_released_all:
         successor += " No working Pod is left on the old node, so other nodes are rotated."
     elif flight.lane.is_waiting:
@@ -486,8 +485,9 @@ def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
 
 
 def _describe_verification(verification: PendingVerification, now: datetime) -> str:
-    kind = "canary rotation" if verification.record.canary else "rotation"
-    subject = f"The {kind} of NodeClaim {verification.record.claim} is being verified."
+    record = verification.record
+    kind = "canary rotation" if record.canary and record.changes_revision else "rotation"
+    subject = f"The {kind} of NodeClaim {record.claim} is being verified."
     if verification.soaking:
         rest = roughly(verification.until - now)
         return (
@@ -523,7 +523,7 @@ def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
         if node.cause.code == Reason.JOB_RUNNING:
             outlook = f"The rotation waits for that, but only until {begins}."
     detail = causes.with_period(node.cause.detail)
-    return f"NodeClaim {node.claim} is blocked ({node.cause.code}). {detail} {outlook}"
+    return f"NodeClaim {node.claim} is blocked. {detail} {outlook}"
 
 
 def zone_of(policy: Policy | None) -> tzinfo:

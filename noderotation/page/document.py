@@ -92,8 +92,7 @@ def render_html(report: Report, what_if: Summary | None = None, *, live: bool = 
             p.pool.name: pool_status_of(report.fleet, p.pool, plan.now, p.lives) for p in plan.pools
         },
     )
-    # JSON input can contain unpaired surrogates, which UTF-8 cannot encode, so replace them.
-    return page.encode(errors="replace").decode()
+    return _without_control_characters(page)
 
 
 def render_svg(plan: Plan, what_if: Summary | None = None) -> str:
@@ -104,7 +103,13 @@ def render_svg(plan: Plan, what_if: Summary | None = None) -> str:
         (len(words.reason(life)) for life in plan.lives if not life.generation), default=0
     )
     width = _PICTURE_WIDTH + _CHARACTER_WIDTH * max(longest - _REASON_COLUMNS, 0)
-    return _TEMPLATES.get_template("picture.svg").render(plan=plan, preface=preface, width=width)
+    picture = _TEMPLATES.get_template("picture.svg").render(plan=plan, preface=preface, width=width)
+    return _without_control_characters(picture)
+
+
+def _without_control_characters(document: str) -> str:
+    """Return the document with escape sequences for what could control a terminal, or reorder the text."""
+    return "\n".join(map(printable, document.split("\n")))
 
 
 def _row_ids(pools: Sequence[overview.PoolRow]) -> dict[SimulatedNode, str]:

@@ -115,6 +115,7 @@ def hang(served: Served, method: str, path: str) -> None:
     served.server.rules.append(rule)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("call", "allowed", "reason"),
     [
@@ -135,6 +136,7 @@ def test_an_api_server_that_hangs_costs_no_more_than_the_time_that_is_left(
     assert served.called() == TRACKED[: call + 1]
 
 
+@pytest.mark.long
 def test_a_node_that_hangs_leaves_time_to_protect_the_pod(served: Served) -> None:
     hang(served, *ALL_READ[-1])
     assert served.ask(left=LONG / 2 + 3)["allowed"] is False
@@ -209,6 +211,7 @@ def test_the_deadline_ends_a_run_of_conflicts(served: Served) -> None:
     assert served.called().count(PATCH) == 5
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("status", [409, 422])
 def test_a_patch_that_conflicts_on_an_unchanged_deployment_is_repeated_too(
     served: Served, status: int
@@ -220,6 +223,7 @@ def test_a_patch_that_conflicts_on_an_unchanged_deployment_is_repeated_too(
     assert (served.ask(LONG)["allowed"], reason_of(served)) == (False, ["RolloutRequested"])
 
 
+@pytest.mark.long
 def test_a_patch_that_never_applies_is_repeated_slowly_and_given_up_in_time(served: Served) -> None:
     served.server.rules.append(lambda seen: Reply(422, {}) if seen.method == "PATCH" else None)
     served.clock.hold()

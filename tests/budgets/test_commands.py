@@ -20,6 +20,8 @@ from tests.scenarios.policies import stamp
 from tests.support.mergepatch import merged
 from tests.support.recommended import RECOMMENDED_SPEC
 
+pytestmark = pytest.mark.long
+
 MANAGING = policy(**RECOMMENDED_SPEC)
 OWNED: Object = {"f:spec": {"f:disruption": {"f:budgets": {}}}}
 

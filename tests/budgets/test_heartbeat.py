@@ -38,6 +38,7 @@ def nodes_of(stage: Managed) -> list[Object]:
     return [each for kind in ("NodePool", "NodeClaim", "Node") for each in stage.api.find(kind)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("arguments", [(), ("pa",)])
 @pytest.mark.parametrize("dead", ["Metacontroller", "the hook server", "the NodePool controller"])
 def test_status_begins_with_the_standstill(

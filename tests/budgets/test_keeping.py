@@ -18,6 +18,8 @@ from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.scenarios.stage import Object
 from tests.support.in_process import response_of
 
+pytestmark = pytest.mark.long
+
 OWN: Object = {"nodes": "20%"}
 STOP_ALL: Object = {"nodes": "0"}
 NO_PERMISSION = refusal(403, 'User "hooks" cannot patch resource "nodepools" in API group')

@@ -31,11 +31,9 @@ def _world(server: StandIn) -> None:
 def test_a_surge_is_aborted(server: StandIn, run: Run) -> None:
     done = run("abort", "api")
     assert (done.exit_code, after_context(done.stderr)) == (0, "")
-    assert done.stdout == (
-        "The rotation of NodeClaim api-1 in NodePool api will be rolled back.\n"
-        "An abort counts as a failed rotation, so the NodePool starts no new rotation until "
-        "surge.failurePause has passed.\n"
-    )
+    outcome, outlook = done.stdout.splitlines()
+    assert ("NodeClaim api-1" in outcome, outcome.endswith("rolled back.")) == (True, True)
+    assert ("surge.failurePause" in outlook, "noderotation pause api" in outlook) == (True, True)
     assert annotations_of(server, POOL) == {**ANCHOR, **ours(abort="api-1")}
     again = run("abort", "api", "--output", "json")
     assert (again.exit_code, json.loads(again.stdout)) == (

@@ -110,7 +110,7 @@ def claim(name: str, life: str) -> str:
 
 
 def run(*arguments: str, text: str | None = None) -> Result:
-    return CliRunner().invoke(command, [*arguments, "--at", AT], input=text)
+    return CliRunner().invoke(command, [*arguments, "--all", "--at", AT], input=text)
 
 
 def told(*texts: str) -> list[str]:

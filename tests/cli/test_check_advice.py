@@ -35,19 +35,22 @@ from tests.forecast.dumps import dump, policy, pool, run
     ],
 )
 def test_a_mistake_in_a_section_shows_the_value_and_the_fix(spec: Any, said: str) -> None:
-    assert said in run("check", policy(**spec), pool()).stdout
+    assert said in run("check --all", policy(**spec), pool()).stdout
 
 
 def test_the_number_of_rotations_is_explained_for_windows_of_different_lengths() -> None:
     local = policy("02:00-05:00", "America/New_York")
     assert (
         "8 rotations can start in each window, but only 5 when daylight saving time shortens one to 2h."
-        in run("check", local, pool()).stdout
+        in run("check --all", local, pool()).stdout
     )
     two = policy()
     windows = two["spec"]["maintenanceWindows"]
     windows.append(windows[0] | {"days": ["Sun"], "start": "10:00", "end": "13:00"})
-    assert "3 to 8 rotations can start in a window, depending" in run("check", two, pool()).stdout
+    assert (
+        "3 to 8 rotations can start in a window, depending"
+        in run("check --all", two, pool()).stdout
+    )
 
 
 def test_a_manifest_replaces_the_stored_policy_of_the_same_name(tmp_path: Path) -> None:
@@ -69,7 +72,7 @@ def test_the_windows_are_not_called_sufficient_if_no_rotation_can_start(
 ) -> None:
     full = pool(**spec) | {"status": {"resources": {"cpu": "8", "nodes": "2"}}}
     sufficient = "The maintenance windows leave enough time"
-    output = run("check", policy(), full).output
+    output = run("check --all", policy(), full).output
     assert said in output
     assert sufficient not in output
-    assert sufficient in run("check", policy(strategy="Recreate"), full).output
+    assert sufficient in run("check --all", policy(strategy="Recreate"), full).output

@@ -186,7 +186,7 @@ def test_a_freeze_is_told() -> None:
     assert notes == [
         [
             (
-                "No rotation starts in NodePool shop, because the NodePool is frozen until "
+                "No rotation starts in NodePool shop, because the NodePool is paused until "
                 "2026-12-01T00:00:00Z (annotation noderotation.io/freeze)."
             )
         ],

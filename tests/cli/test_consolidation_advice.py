@@ -69,7 +69,7 @@ def nodepool(grace: str = "1h", **disruption: object) -> Json:
 def check(*objects: Json, flags: tuple[str, ...] = ()) -> tuple[int, str]:
     text = "\n---\n".join(map(json.dumps, objects))
     done = CliRunner().invoke(
-        command, ["-", "--at", NOW.isoformat(), *flags], input=text, catch_exceptions=False
+        command, ["-", "--all", "--at", NOW.isoformat(), *flags], input=text, catch_exceptions=False
     )
     return done.exit_code, done.stdout
 
@@ -178,6 +178,7 @@ def test_the_budgets_are_read_from_the_cluster_too(server: StandIn, run: Run) ->
     assert one["budgets"] == [{"nodes": "2"}, PAUSE]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "schedule",
     ["@hourly", "@weekly", "5/20 1-9/4,23 ? * mon-wed,6", "*/30 3 * * sun", "0 */5 * * */2"],
@@ -209,6 +210,7 @@ def random_window(rng: Random) -> Json:
     }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(16))
 def test_karpenter_cannot_consolidate_in_any_open_minute_of_a_year(seed: int) -> None:
     rng = Random(seed)

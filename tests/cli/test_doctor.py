@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import itertools
 import json
+import re
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
@@ -19,6 +20,8 @@ from tests.cluster.standin import LONG, NOT_SERVED, Reply, Seen, StandIn, status
 from tests.forecast.dumps import node, policy, pool
 from tests.manifest_files import ALL, HOOKS, SYSTEM, the
 from tests.support.old_ca import OldCa
+
+pytestmark = pytest.mark.long
 
 DEPLOYMENT = f"/apis/apps/v1/namespaces/{SYSTEM}/deployments/{HOOKS}"
 PODS = f"/api/v1/namespaces/{SYSTEM}/pods"
@@ -213,7 +216,7 @@ def test_pods_that_are_not_ready_fail_with_the_reason(run: Run, cluster: Cluster
     cluster[PODS] = {"items": [pod(ready=False)]}
     done = run("doctor", "--wait=0")
     assert done.exit_code == 1
-    assert "FAILED       hook-server: The Deployment noderotation-hooks has 0 of 2" in done.stdout
+    assert re.search(r"FAILED hook-server: .*noderotation-hooks.* 0 of 2", done.stdout)
     assert "Response: CrashLoopBackOff" in done.stdout
     assert "Result: failed" in done.stdout
 
@@ -361,7 +364,13 @@ def test_an_event_of_the_hook_server_is_a_trace_too(run: Run, firewalled: Cluste
         (META_PODS, "status.conditions.0.lastTransitionTime", 0, "notChecked", "just started"),
         (POLICIES, "metadata.generation", "3", "notChecked", "missing or outdated"),
         (POLICIES, "status.nextWindow", 5, "notChecked", "missing or outdated"),
-        (INVENTORIES, "metadata.managedFields.0.manager", "velero", "notChecked", "ever synced"),
+        (
+            INVENTORIES,
+            "metadata.managedFields.0.manager",
+            "velero",
+            "notChecked",
+            "No NodeInventory",
+        ),
     ],
 )
 def test_traces_do_not_pass_an_installation_that_may_be_broken(

@@ -242,6 +242,10 @@ def test_the_later_dump_of_an_object_is_used() -> None:
     earlier, later = pool(life="100h"), pool(life="336h")
     for each in (earlier, later):
         each["metadata"]["uid"] = "1"
-    said = CliRunner().invoke(group, ["check", "-"], input=dump(policy(), earlier, later)).stdout
+    said = (
+        CliRunner()
+        .invoke(group, ["check", "--all", "-"], input=dump(policy(), earlier, later))
+        .stdout
+    )
     assert "expires at the age of 14d" in said
     assert "The last copy of each NodePool is used." in said

@@ -46,6 +46,7 @@ def test_the_help_lists_all_in_their_order() -> None:
     assert (result.exit_code, lines) == (0, list(COMMANDS))
 
 
+@pytest.mark.long
 def test_the_servers_load_neither_the_forecast_nor_the_simulator() -> None:
     unwanted = tuple(
         f"noderotation.{each}" for each in ("forecast", "simulator", "inputs", "output")
@@ -123,6 +124,7 @@ def test_version_is_also_a_command_and_needs_no_cluster() -> None:
     assert json.loads(as_json) == {"version": version("noderotation")}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["check", "plan", "history"])
 def test_running_out_of_memory_is_no_finding(tmp_path: Path, name: str) -> None:
     dump = tmp_path / "dump.json"

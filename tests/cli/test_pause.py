@@ -138,7 +138,7 @@ def test_a_pause_ends_a_move(tmp_path: Path) -> None:
     moving = node("a", "99h", marks=ours(state="moving"))
     with serving([policy(), dumps.pool("api", ours(active_rotation="a")), moving]) as api:
         text = " ".join(invoke_on(api, tmp_path, "pause api --for 4h").stdout.split())
-    assert "stops moving Pods off these nodes, and reopens them: a." in text
+    assert "stops moving Pods off these nodes, and uncordons them: a." in text
     assert "Moved Pods that fail still go back. Each node stays protected until" in text
     assert "cordoned" not in text
 

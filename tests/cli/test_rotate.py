@@ -13,6 +13,8 @@ from tests.cluster.kubeconfigs import after_context
 from tests.cluster.standin import Reply, Seen, StandIn
 from tests.cluster.things import CLAIMS, NODES, POOLS, Json, claim, node, ours, pool
 
+pytestmark = pytest.mark.long
+
 BEFORE = "2026-11-10T00:00:00Z"
 POOL = f"{POOLS}/api"
 CLAIM = f"{CLAIMS}/api-1"
@@ -206,14 +208,14 @@ def test_it_knows_of_the_hook_server_and_the_nodes(server: StandIn, run: Run) ->
     _govern(server, heldBy="NODEROTATION_SUSPEND")
     server.put(NODES, node("node-of-api-1", {"karpenter.sh/do-not-disrupt": "true"}))
     text = _flat(run("rotate", "--claim", "api-1").stdout)
-    assert "The hook server is suspended (NODEROTATION_SUSPEND is true)." in text
+    assert "suspended (NODEROTATION_SUSPEND is true)" in text
     assert "The Node has the annotation karpenter.sh/do-not-disrupt." in text
     assert "`kubectl annotate node node-of-api-1 karpenter.sh/do-not-disrupt-`" in text
     note = (
-        "No rotation starts in NodePool api, because the hook server is suspended"
+        "No rotation starts in NodePool api, because noderotation is suspended"
         " (NODEROTATION_SUSPEND is true)"
     )
-    assert note in run("check").stdout
+    assert note in _flat(run("check", "--all").stdout)
 
 
 def test_a_request_stands_without_the_right_to_read_policies(server: StandIn, run: Run) -> None:

@@ -142,6 +142,7 @@ def recorded(step: str) -> bytes:
     raise AssertionError(step)
 
 
+@pytest.mark.long
 def test_the_hooks_answer_and_a_dead_rotation_is_swept(
     server: StandIn, environ: dict[str, str]
 ) -> None:

@@ -164,6 +164,7 @@ def recorded(step: str) -> dict[str, Any]:
     raise AssertionError(step)
 
 
+@pytest.mark.long
 def test_the_webhook_answers_over_tls_and_the_rest_in_plain(
     server: StandIn, environ: dict[str, str], tmp_path: Path
 ) -> None:

@@ -28,6 +28,8 @@ from tests.support.mergepatch import merged
 from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 APPLY = ("suggest", "--timezone=Europe/Berlin", "--apply")
 OWN = {"nodes": "20%"}
 PAUSE = {"nodes": "0", "reasons": ["Underutilized"], "schedule": "0 0 * * *", "duration": "6h20m"}
@@ -102,7 +104,7 @@ def undo(cluster: Installed, done: Result) -> None:
 
 
 def test_it_shows_and_applies_only_the_required_steps(cluster: Installed, run: Run) -> None:
-    done = run(*APPLY, "--yes")
+    done = run(*APPLY, "--yes", "--all")
     assert done.exit_code == 0, done.output
     assert cluster.written() == ["api", "suggested"]
     assert cluster.budgets() == [OWN, DRIFT_BUDGET, PAUSE]
@@ -127,7 +129,7 @@ def test_no_command_has_a_warning_afterwards(cluster: Installed, run: Run) -> No
 
 def test_a_nodepool_without_nodes_leaves_nothing_to_do(cluster: Installed, run: Run) -> None:
     put(cluster.server, ordinary("gpu"))
-    done = run(*APPLY, "--yes")
+    done = run(*APPLY, "--yes", "--all")
     assert (done.exit_code, cluster.written()) == (0, ["api", "gpu", "suggested"])
     assert "They skip those without a node: gpu." in done.stdout
     assert run("doctor", "gpu").exit_code == 3
@@ -143,7 +145,7 @@ def test_a_second_run_writes_nothing(cluster: Installed, run: Run, again: tuple[
 
 def test_other_hours_update_the_policy(cluster: Installed, run: Run) -> None:
     run(*APPLY, "--yes")
-    done = run(*APPLY, "--yes", "--start=20:00", "--end=23:00")
+    done = run(*APPLY, "--yes", "--all", "--start=20:00", "--end=23:00")
     (only,) = cluster.stored(POLICIES).values()
     assert [each["start"] for each in only["spec"]["maintenanceWindows"]] == ["20:00"]
     assert re.search(r'^- .*"02:00".*\n\+ .*"20:00"', done.stdout, re.MULTILINE)
@@ -372,9 +374,10 @@ def test_a_managed_nodepool_gets_its_policy_and_a_change_for_git(
         assert (done.exit_code, cluster.written()) == (3, ["api", "suggested"])
         assert f"{tool} manages NodePool web, so make this change in Git:\n  spec:" in done.stdout
         assert "Karpenter also replaces drifted nodes at any hour" in done.stdout
-        assert "Optional" not in done.stdout
+        assert "optional steps" not in done.stdout
+    assert "optional changes" not in run(*APPLY, "--yes", "--all").stdout
     cluster.budgets("web").extend([DRIFT_BUDGET, PAUSE])
-    done = run(*APPLY, "--yes")
+    done = run(*APPLY, "--yes", "--all")
     assert (done.exit_code, cluster.written()) == (0, ["api", "suggested"])
     assert "For NodePool web, make the optional changes in Git" in done.stdout
 

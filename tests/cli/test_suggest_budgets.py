@@ -20,6 +20,8 @@ from tests.forecast.test_suggest import nodes
 from tests.support.mergepatch import merged
 from tests.support.recommended import RECOMMENDED_SPEC
 
+pytestmark = pytest.mark.long
+
 __all__ = ["cluster", "empty"]
 
 RELEASED_SPEC = {key: value for key, value in RECOMMENDED_SPEC.items() if key != "manageBudgets"}

@@ -32,6 +32,8 @@ from tests.forecast.test_suggest_no_worse import a_fleet
 from tests.rotation.test_max_age import auto_mode
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 __all__ = ["cluster", "empty"]
 
 WITH_RESERVE = (*APPLY, "--yes", "--add-reserve")
@@ -68,8 +70,8 @@ def type_answers(
 def test_yes_alone_keeps_expire_after_and_names_the_flag(cluster: Installed, run: Run) -> None:
     done = run(*APPLY, "--yes")
     assert (done.exit_code, life(cluster)) == (0, "720h")
-    assert "add --add-reserve" in done.stdout
-    assert "outlives maxAge by up to 28d" in flat(done.stdout)
+    assert "--add-reserve" in done.stdout
+    assert "outlives maxAge by up to 28d" in flat(run(*APPLY, "--yes", "--all").stdout)
 
 
 def test_the_flag_needs_apply(cluster: Installed, run: Run) -> None:
@@ -185,7 +187,7 @@ def test_a_managed_nodepool_gets_the_change_for_git_only_after_its_budgets(
     cluster: Installed, run: Run
 ) -> None:
     put(cluster.server, ordinary("web", **BY_HELM))
-    done = run(*WITH_RESERVE)
+    done = run(*WITH_RESERVE, "--all")
     assert (done.exit_code, life(cluster)) == (3, "1392h")
     assert "expireAfter of NodePool web stays" in done.stdout
     assert done.stdout.count("expireAfter: 1392h") == 1

@@ -59,7 +59,7 @@ def test_a_shell_reads_a_wrapped_command_as_before(line: str) -> None:
 def test_a_pipe_gets_whole_records_but_a_screen_of_80_columns(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    lists = ("plan --all", "check", "status")
+    lists = ("plan --all", "check --all", "status")
     wide = [run(words, *CLUSTER, policy()).stdout for words in lists]
     monkeypatch.delenv("COLUMNS")
     assert [run(words, *CLUSTER, policy()).stdout for words in lists] == wide
@@ -90,7 +90,7 @@ def test_a_short_command_and_a_long_name_stay_whole() -> None:
 
 def test_wrapped_yaml_means_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
     def advised() -> object:
-        advice = run("check", policy(), pool()).stdout.partition("  spec:\n")[2]
+        advice = run("check --all", policy(), pool()).stdout.partition("  spec:\n")[2]
         lines = [line for line in advice.splitlines() if line.startswith("    ")]
         return yaml.safe_load(textwrap.dedent("\n".join(lines)))["disruption"]
 

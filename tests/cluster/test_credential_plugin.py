@@ -74,6 +74,7 @@ def windows(config: str, stdin: int, stdout: int) -> subprocess.CompletedProcess
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("mode", "token"), [("IfAvailable", "t-123"), ("Always", "t-123"), ("Never", "t-")]
 )
@@ -89,6 +90,7 @@ def test_the_user_can_answer_a_prompt_while_the_output_is_redirected(
     assert json.loads((tmp_path / "info").read_text())["spec"] == {"interactive": mode != "Never"}
 
 
+@pytest.mark.long
 def test_a_progress_message_does_not_overwrite_a_prompt(server: StandIn, tmp_path: Path) -> None:
     user = plugin(tmp_path, f"printf 'Code: ' >&2; sleep 3; echo ok >&2\n{prints('t')}")
     config = kubeconfig(tmp_path, server.url, user)
@@ -98,6 +100,7 @@ def test_a_progress_message_does_not_overwrite_a_prompt(server: StandIn, tmp_pat
         assert b"Code: ok" in os.read(screen, 65536)
 
 
+@pytest.mark.long
 def test_a_plugin_that_needs_a_terminal_is_not_run_without_one(tmp_path: Path) -> None:
     user = plugin(tmp_path, prints("t"), interactiveMode="Always")
     done = windows(kubeconfig(tmp_path, URL, user), subprocess.DEVNULL, subprocess.PIPE)
@@ -105,6 +108,7 @@ def test_a_plugin_that_needs_a_terminal_is_not_run_without_one(tmp_path: Path) -
     assert not (tmp_path / "calls").exists()
 
 
+@pytest.mark.long
 def test_an_expired_login_shows_the_message_of_the_plugin_and_one_error(tmp_path: Path) -> None:
     user = plugin(tmp_path, "echo 'Your login has expired.' >&2; exit 255")
     with terminal() as (_, program):

@@ -67,7 +67,7 @@ def test_a_missing_right(server: StandIn, connection: Connection, plural: str) -
 
     server.rules.append(forbid)
     assert preflight(connection) == (
-        f"the hook server has no permission to get {plural}: {plural} is forbidden: User x cannot get."
+        f"noderotation has no permission to get {plural}: {plural} is forbidden: User x cannot get."
         " Apply the ClusterRole in manifests/hooks/rbac.yaml to grant the permission."
     )
 

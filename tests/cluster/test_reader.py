@@ -76,6 +76,7 @@ def test_a_right_that_is_missing_is_no_answer(server: StandIn, reader: Reader) -
         reader.budgets("x")
 
 
+@pytest.mark.long
 def test_what_is_only_told_takes_a_moment_at_most(server: StandIn, reader: Reader) -> None:
     server.rules.append(lambda _: Reply(200, {"items": []}, wait=LONG))
     begun = time.monotonic()

@@ -67,6 +67,7 @@ def assert_restart_is_undone(run: Run) -> None:
     assert deployment_of(run)["metadata"]["annotations"] == {names.REVISION: "1"}
 
 
+@pytest.mark.long
 @every_journey
 def test_the_uninstall_leaves_nothing_and_touches_no_pod_of_a_user(journey: str) -> None:
     for run in states_of(journey):
@@ -82,6 +83,7 @@ def test_the_uninstall_leaves_nothing_and_touches_no_pod_of_a_user(journey: str)
         assert uninstall(run) == SweepResult()
 
 
+@pytest.mark.long
 @every_journey
 def test_a_dry_run_writes_nothing_and_names_what_the_uninstall_changes(journey: str) -> None:
     for run in states_of(journey):

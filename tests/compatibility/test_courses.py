@@ -18,6 +18,8 @@ from tests.compatibility.rotations import OVER, Continuation
 from tests.compatibility.safeguards import Guarded
 from tests.compatibility.surface.telling import TOLD
 
+pytestmark = pytest.mark.long
+
 CONTINUATIONS: dict[str, type[Continuation | Drain]] = {
     "rotations": Continuation,
     "safeguards": Guarded,

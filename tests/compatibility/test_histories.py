@@ -29,6 +29,7 @@ def test_history_and_report_give_the_same_answers(stored: Cluster, released: Jso
     assert "\n".join(broken(released, answers(stored), "the JSON")) == ""
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("stored", "released"), [*_recorded("endings")])
 def test_the_hook_server_continues_the_inventory_and_records_each_end_once(
     stored: Cluster, released: Json

@@ -28,6 +28,8 @@ from tests.support.surroundings import later
 from tests.support.way_back import OLD_NODE
 from tests.support.workloads import app_of, is_ready
 
+pytestmark = pytest.mark.long
+
 each = partial(releases.each, "moves.json")
 RETURNS = "return|partial return|undone restart"
 HOLDS = "hold before a start|hold in mid-move|hold in a soak|failed query"

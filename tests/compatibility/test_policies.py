@@ -25,6 +25,7 @@ STORED = [
 ]
 
 
+@pytest.mark.long
 @pytest.mark.slow_except("0.3.0: nulls", "0.3.0: sample", "0.4.0: sample", "0.5.0: sample")
 @pytest.mark.parametrize(("clusters", "stored"), STORED)
 def test_a_policy_means_what_it_meant(clusters: Path, stored: Json) -> None:

@@ -29,6 +29,8 @@ from tests.support.live import CLAIM, NODE, POD, POOL
 from tests.support.surroundings import edit_template, later
 from tests.support.workloads import set_ready
 
+pytestmark = pytest.mark.long
+
 each = partial(releases.each, "safeguards.json")
 
 

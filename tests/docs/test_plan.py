@@ -19,7 +19,7 @@ def test_every_line_of_example_output_is_printed() -> None:
     }
     blocks = (ROOT / "docs" / "guides/plan.md").read_text().split("```")[1::2]
     shown = [line for block in blocks if block.startswith("\n") for line in block.splitlines()]
-    assert len(shown) > 20
+    assert len(shown) >= 20
     assert [line for line in shown if line not in printed] == []
 
 

@@ -8,8 +8,12 @@ from queue import SimpleQueue
 from random import Random
 from threading import local
 
+import pytest
+
 from tests.drain.replicas import Replicas
 from tests.support.sizes import sized
+
+pytestmark = pytest.mark.long
 
 NODES = ("n1", "n2", "n3")
 HANG = 60

@@ -38,6 +38,8 @@ from tests.drain.things import (
 )
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 MICRO: Final = timedelta(microseconds=1)
 
 # --- The domains: each value by what it is called in the telling. ---

@@ -31,6 +31,8 @@ from tests.drain.pieces import Asked, Syncing, is_denied
 from tests.drain.things import TIMEOUT
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 ESCAPES: Final = frozenset(
     {
         Reason.OPTED_OUT,

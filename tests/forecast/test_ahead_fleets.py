@@ -144,6 +144,7 @@ def unavoidable_misses(fleet: Fleet) -> int:
     return fewest_misses(slots, [(end - before_delete - now) // SECOND - 1 for end in expiries])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", SEEDS)
 def test_only_unavoidable_misses_remain_and_no_node_goes_early_in_vain(seed: int) -> None:
     chance = Random(seed)

@@ -47,6 +47,7 @@ def ask(flags: str, *objects: Object) -> tuple[int, str]:
     return done.exit_code, " ".join(done.output.split())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("flags", "status", "beginning"),
     [
@@ -232,6 +233,7 @@ def answer(report: Report, selection: Selection, output: str, *, complete: bool 
     return render_answer(report, narrow(report, selection), selection, output, complete=complete)
 
 
+@pytest.mark.long
 def test_every_answer_about_a_large_cluster_fits_on_one_screen(large: Report) -> None:
     workloads = ("shop/checkout", "ml/inference", "payments/ledger", "kube-system/aws-node")
     questions = [

@@ -157,6 +157,7 @@ def random_cluster(seed: int) -> Iterator[Object]:
             yield from workload(f"{name}{number}", sorted(set(chance.choices(hosts, k=3))), chance)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_answers_match_those_for_a_full_dump(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

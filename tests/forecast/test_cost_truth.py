@@ -19,6 +19,8 @@ from tests.scenarios.stage import Object
 from tests.scenarios.world import World
 from tests.soak.lanes.direct import DirectStage
 
+pytestmark = pytest.mark.long
+
 ASSUMED = Assumptions(timedelta(minutes=16), timedelta(seconds=64), timedelta(seconds=6))
 SECONDS_PER_NODE = 10
 """The tolerance for the reactions of the controllers, which the forecast leaves out."""

@@ -13,6 +13,8 @@ from tests.forecast.test_first_screen import crashing, exhausted
 from tests.forecast.test_safety import job_pod
 from tests.forecast.test_suggest import drifted
 
+pytestmark = pytest.mark.long
+
 SECOND_BUDGET = budget("web", 1) | {"metadata": {"name": "other", "namespace": "shop"}}
 PODS: dict[str, Callable[[], list[Object]]] = {
     "healthy": lambda: [pod("web", "a"), pod("web", "b"), budget("web", 1)],

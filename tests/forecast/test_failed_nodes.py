@@ -181,10 +181,12 @@ def test_a_scout_that_was_the_only_pod_is_reported_as_down() -> None:
     )
 
 
-@pytest.mark.parametrize("command", ["status", "suggest"])
-def test_status_and_suggest_name_the_failure_first(command: str) -> None:
-    text = said(command, *rolled_back()).lower()
-    assert text.index("nodeclaim a has failed") < text.index("if the retry succeeds")
+@pytest.mark.parametrize(
+    ("command", "failure"), [("status", "was not rotated"), ("suggest", "has failed")]
+)
+def test_status_and_suggest_name_the_failure_first(command: str, failure: str) -> None:
+    text = said(command, *rolled_back())
+    assert text.index(f"NodeClaim a {failure}") < text.index(" succeeds")
     assert '"failedNodes"' in run(f"{command} -o json", *rolled_back()).stdout
 
 

@@ -64,6 +64,7 @@ def test_the_summary_comes_first_and_what_went_wrong_before_the_rest() -> None:
     assert "batch-c" not in text
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("width", [80, 100])
 @pytest.mark.parametrize(
     "words", ["history", "report --max-age 21d", "report --since 200d", "report --image ami-new"]

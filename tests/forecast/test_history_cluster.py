@@ -44,6 +44,7 @@ def refuse(monkeypatch: pytest.MonkeyPatch, answers: Mapping[str, Answer]) -> No
     monkeypatch.setattr(ApiServer, "respond", refusing)
 
 
+@pytest.mark.long
 def test_both_commands_explain_what_the_hook_server_has_recorded(tmp_path: Path) -> None:
     with HistoryStage("api") as stage:
         driver = begin(stage, Shape(stateful=0, stateless=1))
@@ -185,6 +186,7 @@ def test_the_clusters_nodeclaims_decide_whether_an_image_is_gone(
     assert words in result.stdout
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("by_hand", [False, True])
 def test_a_failed_verification_its_halt_and_the_resume_are_recorded(
     tmp_path: Path, *, by_hand: bool
@@ -223,6 +225,7 @@ def test_a_failed_verification_its_halt_and_the_resume_are_recorded(
         assert "1 failed verification and 1 halt" in ask("report")
 
 
+@pytest.mark.long
 def test_the_status_quotes_an_error_that_only_the_hook_server_gets(tmp_path: Path) -> None:
     with HistoryStage("api") as stage, ApiServer(stage.cluster.store) as server:
 
@@ -234,7 +237,7 @@ def test_the_status_quotes_an_error_that_only_the_hook_server_gets(tmp_path: Pat
         driver.govern()
         driver.ask_for(driver.originals[0])
         stage.pause(90)
-        text = " ".join(run(server, tmp_path, "status api", stage.now()).stdout.split())
+        text = " ".join(run(server, tmp_path, "status api --all", stage.now()).stdout.split())
         assert "api Idle HealthUnknown" in text
         assert "cannot get resource deployments" in text
         assert held_by() == "healthUnknown"

@@ -31,11 +31,11 @@ def test_a_node_with_a_job_is_closed_ahead_of_its_turn(protection: str) -> None:
     assert (starts(plan), closings(plan)) == ("a 2 02:00, b 2 02:25", ["00:30", ""])
     assert (plan["summary"]["closedHours"], missed(plan)) == (1.8, {})
     text = run("plan --all --for 3d", *objects).stdout
-    assert "closed to new Pods from Mon 02 Nov 00:30 UTC" in text
+    assert "no new Pods from Mon 02 Nov 00:30 UTC" in text
     local = run(
         "plan --all --for 3d", policy("03:00-07:00", "Europe/Berlin", jobs=JOBS), *objects[1:]
     )
-    assert "closed to new Pods from Mon 02 Nov 01:30 CET" in local.stdout
+    assert "no new Pods from Mon 02 Nov 01:30 CET" in local.stdout
     assert "closes 1 node to new Pods, for 1.8 hours in total. It assumes" in text
 
 
@@ -73,7 +73,8 @@ def test_the_status_lists_a_closed_node_with_the_pods_that_it_waits_for() -> Non
         {"node": "a", "nodeClaim": "a", "since": at("-20m"), "awaitedPods": ["shop/report-a"]}
     ]
     text = " ".join(run("status", *objects).stdout.split())
-    assert "has been closed to new Pods for 20m. Its rotation waits for Pod shop/report-a." in text
+    assert "no new Pods for 20m" in text
+    assert "Pod shop/report-a" in text
 
 
 def test_the_switch_in_the_jobs_section_is_valid() -> None:
@@ -89,7 +90,7 @@ def test_the_status_shows_the_closings_that_the_plan_has(left: str, closing: str
     assert status(*objects)["plannedClosings"] == [
         {"node": "a", "nodeClaim": "a", "at": planned_at}
     ]
-    assert "Node a (NodeClaim a) will be closed to new Pods in " in run("status", *objects).stdout
+    assert "stops taking new Pods in " in run("status --all", *objects).stdout
 
 
 @pytest.mark.parametrize(("ran", "flags"), [("288h", ""), ("0s", "--job-time 1000d")])

@@ -188,8 +188,8 @@ def test_a_move_in_progress_is_shown_and_followed() -> None:
         "cause": None,
     }
     assert shown["closed"][0]["closedFor"] == "a"
-    text = prose("status", *world)
-    assert "The move of NodeClaim a keeps Pods off it" in text
+    text = prose("status --all", *world)
+    assert "reserved for the move of NodeClaim a" in text
     assert "drain" not in text.lower()
     for output in (text, prose("plan -o html --for 1d", *world)):
         assert f"for 2m: 1 of 3 Pods evicted. noderotation is waiting for {MOVE.awaited}." in output
@@ -225,14 +225,14 @@ def test_a_move_that_stops_keeps_its_node(world: list[Object], begins: str) -> N
     plan = planned(*world)
     assert [each["start"] for each in plan["failedAttempts"]] == [at("-5m")]
     assert [each["start"] for each in plan["rotations"]] == [at(begins)]
-    assert "drain" not in prose("status", *world).lower()
+    assert "drain" not in prose("status --all", *world).lower()
 
 
 def test_a_stopped_move_says_why_and_what_it_waits_for() -> None:
     world = moving(replace(STOPPED, has_next_round=True))
     for command in ("status", "plan -o html --for 1d"):
         text = prose(command, *world)
-        assert "has stopped, because the NodePool is frozen. Node a is not deleted" in text
+        assert "stopped by a pause. Node a is not deleted" in text
         assert f"healthy or back. noderotation is waiting for {MOVE.awaited}." in text
     shown = status(*world)
     move = shown["rotations"][0]["move"]
@@ -253,7 +253,7 @@ def test_single_pods_overlap_once_the_scout_is_on_the_successor(host: str, end: 
 
 
 def test_a_round_says_that_other_pods_follow() -> None:
-    text = prose("status", *moving(replace(MOVE, has_next_round=True)))
+    text = prose("status --all", *moving(replace(MOVE, has_next_round=True)))
     assert "1 of 3 Pods evicted. The other Pods follow in a later round" in text
 
 
@@ -261,7 +261,7 @@ def test_a_return_in_progress_is_shown_once_with_its_cause_and_the_expiry() -> N
     failed = replace(MOVE.workloads[0], failed_at=NOW)
     move = replace(MOVE, workloads=(failed,), returned=NOW, cause=CAUSE)
     world = moving(move, returns=returns(("a", "0s")))
-    text = prose("status", *world)
+    text = prose("status --all", *world)
     assert f"back to the old node. {CAUSE} Karpenter expires Node a on Tue 2026-11-03 16:00" in text
     assert (status(*world)["reason"], text.count(CAUSE)) == ("Returning", 1)
 
@@ -285,7 +285,7 @@ def test_a_node_waits_after_a_return(failures: list[str], retry: str) -> None:
             "nextAttemptAt": opens,
         }
     ]
-    text = prose("status", *world)
+    text = prose("status --all", *world)
     assert (text.count(CAUSE), text.count("noderotation resume api")) == (1, 1)
     plan = planned(*world)
     assert [each["start"] for each in plan["rotations"]] == [opens]
@@ -303,14 +303,14 @@ def test_without_the_permission_a_node_is_drained_in_its_last_window(
     assert [(each["start"], "move" in each) for each in plan["rotations"]] == [(at(start), False)]
     assert "MoveNotPermitted" in {each["code"] for each in plan["findings"]}
     assert status(*world)["moveProblem"] == PROBLEM
-    assert prose("status", *world).count(PROBLEM) == 1
+    assert prose("status --all", *world).count(PROBLEM) == 1
 
 
 def test_two_returns_without_recorded_causes_end_the_window_for_all_nodes() -> None:
     marks = ours(returns=returns(("a", "-5m"), ("b", "-2m")), due_before=at("0s"))
     rules = policy("23:00-01:00", strategy="MoveFirst")
     world = (rules, pool(marks=marks), node("a", "80h"), node("b", "81h"), node("c", "90h"))
-    text = prose("status", *world)
+    text = prose("status --all", *world)
     assert "before Mon 2026-11-02 01:00 UTC, because several workloads have failed" in text
     assert (text.count(CAUSE), text.count("noderotation resume api")) == (2, 1)
     assert starts(planned(*world)) == "c 2 23:00, a 2 23:25, b 2 23:50"
@@ -338,7 +338,7 @@ def test_a_primary_beside_its_replica_is_rotated_only_with_a_move() -> None:
     assert "shop/db-a-0, shares its node with Pod shop/db-a-1" in missed["message"]
     assert "strategy: MoveFirst" in missed["advice"]
     assert surge["failedAttempts"]
-    assert "does not fail over" in prose("status", policy(), *world)
+    assert "does not fail over" in prose("status --all", policy(), *world)
     move = planned(MOVE_FIRST, *world)
     assert (starts(move), move["rotations"][0]["move"]["pods"]) == ("a 2 02:00", 2)
 

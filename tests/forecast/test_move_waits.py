@@ -63,7 +63,10 @@ def test_trouble_in_the_surroundings_stops_all_nodes_for_one_back_off() -> None:
         at("25m"),
         False,
     )
-    assert prose("status", *world).count("00:25 UTC, because several workloads got no image") == 1
+    assert (
+        prose("status --all", *world).count("00:25 UTC, because several workloads got no image")
+        == 1
+    )
     assert starts(planned(*world)) == "c 2 00:25, a 2 23:00, b 2 23:25"
 
 
@@ -82,7 +85,7 @@ def test_a_blamed_revision_stops_all_nodes_until_their_last_window(
     shown = status(*world)
     assert (shown["reason"], shown["waitAfterReturns"]["awaitsNewRevision"]) == (reason, True)
     assert {each["nextAttemptAt"] for each in shown["returns"]} == {at(last_window)}
-    text = prose("status", *world)
+    text = prose("status --all", *world)
     opening, _, details = text.partition("POOL PHASE")
     assert (opening.count("ami-bad"), opening.count("noderotation resume api")) == (1, 0)
     assert (details.count("ami-bad"), details.count("noderotation resume api")) == (1, 1)
@@ -93,5 +96,5 @@ def test_a_blamed_revision_stops_all_nodes_until_their_last_window(
 
 def test_without_a_node_of_the_blamed_revision_the_next_window_looks_for_a_repair() -> None:
     world = after_returns(Cause.REVISION, RECENTLY, is_gone=True)
-    assert "a new node shows whether the image has changed" in prose("status", *world)
+    assert "a new node shows whether the image has changed" in prose("status --all", *world)
     assert planned(*world)["rotations"][0]["start"] == at("23h")

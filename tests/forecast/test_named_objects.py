@@ -31,6 +31,7 @@ def warnings(app: str, *objects: Object) -> list[str]:
     return re.findall(r"^warning (\w+):", text, re.MULTILINE)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("make", "grace", "checks", "code"),
     [

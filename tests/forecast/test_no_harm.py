@@ -222,7 +222,7 @@ def test_the_status_says_that_a_halt_has_closed_a_faulty_node() -> None:
     marks = ours(verification_failed=to_annotation(replace(FAILURE, faulty=("a",))))
     world = policy(NIGHT), pool(marks=marks), closed("20m"), unready(pod("web", "a"))
     text = " ".join(run("status", *world).stdout.split())
-    assert "closed to new Pods for 20m. It appears to be faulty" in text
+    assert "no new Pods for 20m. It appears to be faulty" in text
 
 
 @pytest.mark.parametrize("degraded", [False, True])

@@ -56,7 +56,7 @@ def draining(since: str, of: str = "api") -> Object:
 
 def columns(*objects: Object) -> str:
     """Return REASON, NEXT and DONE of the NodePool api."""
-    (row,) = (x for x in run("status", *objects).stdout.splitlines() if x.startswith("api "))
+    (row,) = (x for x in run("status --all", *objects).stdout.splitlines() if x.startswith("api "))
     _, _, reason, wait, _, done = re.split(" {2,}", row)
     return f"{reason}, {wait}, {done}"
 
@@ -64,33 +64,33 @@ def columns(*objects: Object) -> str:
 CASES = {
     "a workload of another lane": (
         (two_lanes(OPEN), pool(marks=COOLING), A, ON_A),
-        "WorkloadBusy, in 20s, Mon 00:15",
+        "WorkloadBusy, rotation in 20s, Mon 00:15",
     ),
     "a workload of another NodePool": (
         (two_lanes(OPEN), pool(), pool("web", COOLING), A, ON_A),
-        "WorkloadBusy, in 20s, Mon 00:15",
+        "WorkloadBusy, rotation in 20s, Mon 00:15",
     ),
     "a workload that a rotation is moving": (
         (two_lanes(OPEN), pool(marks=ours(active_rotation="z", workloads=HASH)), SURGING, A, ON_A),
-        "WorkloadBusy, in 14m, Mon 00:29",
+        "WorkloadBusy, drain within 13m, Mon 00:29",
     ),
     "its turn": (
         (two_lanes(), pool(), pool("web"), A, ON_A),
-        "WorkloadBusy, in 2s, Mon 00:15",
+        "WorkloadBusy, wait ends in 2s, Mon 00:15",
     ),
     "a verification": (
         (policy(OPEN, surge={"cooldownAfter": "1m"}), verifying(), *RECOVERING),
-        "AwaitingReplacement, in 12m, Mon 00:43",
+        "AwaitingReplacement, rotation in 12m, Mon 00:43",
     ),
     "a canary that has to recover and soak": (
         (two_lanes(OPEN), verifying(canary=True), *RECOVERING),
-        "AwaitingCanary, in 17m, Mon 00:32",
+        "AwaitingCanary, rotation in 17m, Mon 00:32",
     ),
     "a canary in progress": (
         (two_lanes(OPEN), pool(marks=CANARY), SURGING, A, pod("web", "z")),
-        "AwaitingCanary, in 13m, Mon 00:28",
+        "AwaitingCanary, drain within 13m, Mon 00:28",
     ),
-    "nothing": ((policy(OPEN), pool(), A), "RotationStarted, now, Mon 00:15"),
+    "nothing": ((policy(OPEN), pool(), A), "RotationStarted, rotation now, Mon 00:15"),
     "a halt": ((policy(OPEN), HALTED, A), "Halted, unknown, unknown"),
     "a halt during a drain": (
         (
@@ -99,7 +99,7 @@ CASES = {
             draining("-1m"),
             A,
         ),
-        "Halted, unknown, unknown",
+        "Halted, drain ends within 59m, unknown",
     ),
     "limits": (
         (policy(OPEN), pool(limits={"nodes": 1}) | {"status": {"nodes": 1}}, A),
@@ -178,11 +178,10 @@ def test_pods_that_wait_for_a_starting_node_recover_when_it_is_ready() -> None:
 
 
 def test_a_halt_is_reported_above_the_table() -> None:
-    printed = run("status", policy(), HALTED, A).stdout.partition("\n\nNodePool")[0]
-    halt, table = printed.split("\n\n")
+    halt, table, *_ = run("status", policy(), HALTED, A).stdout.split("\n\n")
     assert "\nStopped: Rotations are halted, because" in halt
     assert "\nNext step: Pin the image 'ami-good'" in halt
-    assert table.splitlines()[1] == "api   Idle   Halted  unknown  1     unknown"
+    assert table.splitlines()[1] == "api   Halted  unknown  1     unknown"
 
 
 def test_a_rotation_waits_while_an_expiry_leaves_its_workload_short_of_pods() -> None:

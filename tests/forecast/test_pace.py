@@ -22,6 +22,8 @@ from tests.forecast.dumps import (
 from tests.forecast.large_fleet import large_fleet
 from tests.forecast.test_suggest import prose, suggested
 
+pytestmark = pytest.mark.long
+
 DAY = 86400
 
 

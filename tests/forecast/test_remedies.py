@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from tests.forecast.dumps import Object, node, planned, pod, policy, pool, run
 from tests.forecast.test_safety import NIGHT, job_pod
 
@@ -56,6 +58,7 @@ def test_a_change_that_harms_another_pool_of_the_policy_is_not_advised() -> None
     assert more_chances not in remedies(planned(policy(), *burst, short_lived, flags="--for 7d"))
 
 
+@pytest.mark.long
 def test_six_overloaded_pools_of_150_nodes_get_remedies() -> None:
     pools = [each for n in range(6) for each in crowded(f"p{n}", 25, "100h")]
     plan = planned(policy(), *pools, flags="--for 30d")
@@ -63,6 +66,7 @@ def test_six_overloaded_pools_of_150_nodes_get_remedies() -> None:
     assert "too many nodes" not in str(plan["notes"])
 
 
+@pytest.mark.long
 def test_a_note_names_the_pools_that_are_too_large_to_test() -> None:
     plan = planned(policy(), *crowded("api", 1001))
     assert "too many nodes to test policy changes for these NodePools: api." in str(plan["notes"])
@@ -73,7 +77,7 @@ def test_a_static_pool_is_advised_to_get_a_policy_of_its_own() -> None:
     plan = planned(policy(), *world)
     change = "give this NodePool a separate RotationPolicy with `strategy: Recreate`"
     assert remedies(plan) == {("api", change): 0}
-    assert "a separate policy" in run("check", policy(), *world).stdout
+    assert "a separate policy" in run("check --all", policy(), *world).stdout
     for_all = planned(policy(strategy="Recreate"), *world)
     assert [(f["code"], f["nodePool"]) for f in for_all["findings"]] == [
         ("RecreateUnneeded", "web")

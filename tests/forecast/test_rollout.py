@@ -21,6 +21,8 @@ from tests.forecast.dumps import (
     run,
 )
 
+pytestmark = pytest.mark.long
+
 POOL = pool(disruption=NO_DRIFT)
 
 

@@ -323,7 +323,7 @@ def test_the_status_says_how_to_continue_while_a_moved_pod_fails() -> None:
 
 def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -> None:
     world = (policy(suspend=True), pool("aaa"), HALTED, A)
-    above_table = run("status", *world).stdout.partition("\nPOOL")[0]
+    above_table = run("status --all", *world).stdout.partition("\nPOOL")[0]
     assert above_table.splitlines()[1].startswith("Stopped: NodePool api: Rotations are halted")
     facts = (*FACTS[:3], "Tue 2026-11-03 20:00 UTC", "is suspended", "for NodePool api: Pin")
     assert [fact for fact in facts if fact not in " ".join(above_table.split())] == []
@@ -422,9 +422,7 @@ def test_a_canary_in_progress_is_shown_and_blocks_the_other_lanes() -> None:
     world = (two_lanes(), surging, old, node("b", "45h"), pod("web", "a"))
     assert starts(planned(*world)) == "a 1 23:58, b 2 00:13"
     assert status(*world)["rotations"][0]["canary"] is True
-    assert "This rotation tests a new node image or NodePool template" in " ".join(
-        run("status", *world).stdout.split()
-    )
+    assert status(*world)["reason"] == "AwaitingCanary"
 
 
 OUTDATED = [each for name in "abc" for each in (drifted(name), pod(name, name))]

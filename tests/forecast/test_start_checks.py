@@ -108,6 +108,7 @@ def test_every_kind_of_check_is_added() -> None:
     assert {type(check).__name__ for check in START_CHECKS} == {f"{kind}Check" for kind in ADDED}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("obeyed_by", ["cluster", "plan"])
 @pytest.mark.parametrize("kind", EXPECTED)
 def test_a_new_check_is_obeyed(seen: Any, kind: str, obeyed_by: str) -> None:

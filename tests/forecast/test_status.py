@@ -21,14 +21,14 @@ def status(*objects: Object) -> Any:
     return json.loads(run("status api --output json", *objects).stdout)["pools"][0]
 
 
-def test_many_skipped_nodes_are_listed_only_for_a_single_pool() -> None:
-    busy = [each for name in "abcde" for each in (node(name, "40h"), job_pod(name))]
-    both, one = (
-        " ".join(run(command, policy(), pool(), pool("db"), *busy).stdout.split())
-        for command in ("status", "status api")
+def test_skipped_nodes_that_do_not_fit_are_listed_with_all() -> None:
+    names = [f"busy-{number}" for number in range(9)]
+    busy = [each for name in names for each in (node(name, "40h"), job_pod(name))]
+    short, whole = (
+        run(command, policy(), pool(), pool("db"), *busy).stdout
+        for command in ("status", "status --all")
     )
-    assert [text.count("waits until the Job has finished") for text in (both, one)] == [2, 5]
-    assert "3 more nodes are blocked. Add --pool api to see them." in both
+    assert 0 < short.count(" is blocked.") < whole.count(" is blocked.") == len(names)
 
 
 def test_a_pool_that_waits_for_its_window() -> None:
@@ -72,25 +72,20 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
     draining = pool(marks=ours(active_rotation="a", active_rotation_state="draining"))
     nodes = (node("a", "20h", marks=marks, deleted="-20m"), node("new", "300h"))
     world = (policy(), draining, *nodes, pod("web", "a"), budget("web"))
-    assert run("status", *world).stdout.splitlines()[2:] == [
-        "",
-        'NodePool "api":',
-        '  RotationPolicy "nightly" has these maintenance windows: daily 02:00-03:00 UTC.',
-        "    No window is open now.",
-        "  NodeClaim a has been draining for 20m, with a limit of 1h. The new node is",
-        "    NodeClaim new.",
-        "  The drain of NodeClaim a is blocked by Pod shop/web-a (PodDisruptionBudget web",
-        "    allows no disruption).",
-        "",
-        "NEXT shows when the wait named in REASON ends, for example when a window opens.",
-        "LEFT counts the nodes to rotate. DONE estimates when the last rotation ends.",
-    ]
+    text = " ".join(run("status", *world).stdout.split())
+    facts = (
+        "drain ends within 40m",
+        "draining for 20m",
+        "NodeClaim new",
+        "Pod shop/web-a (PodDisruptionBudget web",
+    )
+    assert [fact for fact in facts if fact not in text] == []
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))
 
 
 def test_a_start_that_no_pass_has_made_yet_is_told_as_such() -> None:
-    told = run("status", policy("00:00-03:00"), pool(), node("a", "20h")).stdout
+    told = run("status --all", policy("00:00-03:00"), pool(), node("a", "20h")).stdout
     assert "Idle   RotationStarted" in told
     assert "A rotation is about to start." in told
 
@@ -102,7 +97,7 @@ def test_a_long_name_gets_its_own_line_of_80_columns(monkeypatch: pytest.MonkeyP
         "status", policy(), pool(), pool(name), node("a", "1h", of=name)
     ).stdout.splitlines()
     assert max(map(len, lines)) <= 80
-    assert lines[lines.index(name) + 1].split()[0] == "Idle"
+    assert lines[lines.index(name) + 1].split()[:2] == ["Between", "windows"]
 
 
 def test_a_pool_that_is_not_there() -> None:

@@ -28,4 +28,4 @@ def test_a_hold_ends_with_its_query(command: str, hours: str, names: tuple[str, 
 @pytest.mark.parametrize("command", ["status", "plan --for 3d"])
 def test_a_hold_lasts_while_its_query_is_one_of_several(command: str) -> None:
     rules = with_queries("23:00-01:00", "other", "alerts")
-    assert "OnHold" in run(command, rules, ON_HOLD, DUE).stdout
+    assert "OnHold" in run(f"{command} --all", rules, ON_HOLD, DUE).stdout

@@ -87,6 +87,7 @@ def test_a_required_capacity_type_defeats_the_field() -> None:
     assert findings(choosing(SHOP, CAPACITY_TYPE), *world) == {}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("own", [RETIRED, FULL], ids=["retired", "full"])
 @pytest.mark.parametrize(
     ("others", "has_room"),
@@ -97,7 +98,7 @@ def test_limits_block_unless_another_nodepool_has_room(
 ) -> None:
     world = ANY_POOL, own, *NODES, *others
     assert ("NoHeadroom" not in findings(*world)) is has_room
-    assert ("leave no room" not in said("check", *world)) is has_room
+    assert ("leave no room" not in said("check --all", *world)) is has_room
     assert planned(*world)["summary"]["missed"] == (0 if has_room else 2)
     assert ("shows them as nodes of api" in said("plan --all", *world)) is has_room
     requested = merged(own, {"metadata": {"annotations": ours(due_before=at("0s"))}})
@@ -210,6 +211,7 @@ def pinned_to(name: str) -> list[Object]:
     return [*nodes(2, "60h"), *(pod("web", on, nodeSelector=selector) for on in ("api-0", "api-1"))]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("rules", [[ANY_POOL], [policy()], []])
 @pytest.mark.parametrize(
     ("others", "requirement"),

@@ -271,6 +271,7 @@ def test_the_flag_for_recreate_overrides_the_guess() -> None:
     assert [each["policy"] for each in result["nodePools"]] == ["suggested", "suggested-recreate"]
 
 
+@pytest.mark.long
 def test_long_lived_nodes_are_tested_for_a_whole_life_beside_short_lived_ones() -> None:
     slow = [pool("slow", life="8760h"), *nodes(8, "8000h", "slow", life="8760h")]
     brief = [
@@ -306,6 +307,7 @@ def test_nodepools_with_the_same_advice_share_one_comment() -> None:
     assert text.count("a window later") == 1
 
 
+@pytest.mark.long
 def test_the_summary_of_a_large_fleet_fits_on_one_screen(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     done = run("suggest", *large_fleet())
@@ -436,6 +438,7 @@ def a_pool(name: str, chance: Random) -> list[Object]:
     return objects
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", SEEDS)
 def test_check_and_plan_agree_with_the_verdict_for_random_fleets(seed: int) -> None:
     chance = Random(seed)

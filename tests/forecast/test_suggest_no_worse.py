@@ -98,6 +98,7 @@ def test_hours_that_are_worse_are_refused_for_the_pool_that_they_harm() -> None:
     assert run("suggest --days Sat", *world).exit_code == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("existing", [[], [policy()]])
 @pytest.mark.parametrize("flags", ["--pool api --pool web", "--skip-pool db --skip-pool ci"])
 def test_pools_that_are_left_out_stay_as_they_are(flags: str, existing: list[Object]) -> None:
@@ -279,6 +280,7 @@ def judge(seed: int) -> str:
     return "unchanged" if after == world else "changed, with as many expiries"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", sized([0, 19], soak=list(range(50))))
 def test_examining_the_nodes_again_changes_no_suggestion(
     seed: int, monkeypatch: pytest.MonkeyPatch
@@ -294,6 +296,7 @@ def test_examining_the_nodes_again_changes_no_suggestion(
     assert run(f"suggest -o json {flags}", *world).stdout == usual
 
 
+@pytest.mark.long
 def test_random_fleets_are_never_worse_off_and_many_improve(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

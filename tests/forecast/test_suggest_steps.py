@@ -29,6 +29,8 @@ from tests.soak.lanes.direct import DirectStage
 from tests.support.graceful_drain import install_graceful_drain
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 SEEDS = sized([0, 1, 2, 3], soak=list(range(200)))
 KINDS = ("NodePool", "NodeClaim", "Node", "Pod", "PodDisruptionBudget", "Deployment", "StatefulSet")
 HOLD = {"nodes": "0", "reasons": ["Drifted"]}

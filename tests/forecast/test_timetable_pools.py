@@ -26,6 +26,8 @@ from tests.forecast.solver import fewest_misses_of_groups, start_slots
 from tests.support.observations import observed
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 SEEDS = range(int(os.environ.get("NODEROTATION_FLEETS", "0")) or sized(20, soak=1000))
 SECOND, MINUTE, HOUR, DAY = (timedelta(seconds=n) for n in (1, 60, 3600, 86400))
 LONGEST = 77 * MINUTE

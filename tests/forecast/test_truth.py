@@ -30,6 +30,8 @@ from tests.scenarios.world import World
 from tests.soak.lanes.direct import DirectStage
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 CONTROLLER_DELAY = TURN_DELAY + SHORT_RESYNC_DELAY
 """What the controller can add to each rotation: the wait for other NodePools, and one repeated sync."""
 USUAL_SEEDS = sized((0, 14, 19), soak=(0, 1, 2, 4, 11, 14, 19, 195, 263))

@@ -26,6 +26,8 @@ from tests.forecast.served import invoke_on, serving
 from tests.forecast.test_overlays import edit, on_files, said, stored, template
 from tests.support.mergepatch import merged
 
+pytestmark = pytest.mark.long
+
 Plan: TypeAlias = Callable[..., Result]
 ZONE = "topology.kubernetes.io/zone"
 TYPE = "node.kubernetes.io/instance-type"

@@ -58,6 +58,7 @@ def test_a_rotation_that_moves_the_pods_has_that_mode() -> None:
     assert "returnedAt" not in record["times"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("command", "outcome", "cause"),
     [("abort", "Failed", "abort"), ("pause", "Cancelled", "freeze")],
@@ -77,6 +78,7 @@ def test_a_move_that_is_stopped_is_recorded_with_its_cause(
     assert cause in record["message"]
 
 
+@pytest.mark.long
 def test_a_return_outlasts_a_crash_and_the_commands_show_its_cause(tmp_path: Path) -> None:
     with moving("never") as (stage, driver, claim):
         driver.reported("MoveReturned", claim)
@@ -104,6 +106,7 @@ def test_a_return_outlasts_a_crash_and_the_commands_show_its_cause(tmp_path: Pat
     assert f"Failed attempt: {outage}. The new Pod of" in printed("report", "--max-age=2m")
 
 
+@pytest.mark.long
 def test_a_return_that_only_its_event_still_shows_is_recorded() -> None:
     with moving("never") as (stage, driver, claim):
         stage.refused = {"nodeinventories": FORBIDDEN, "rotationrecords": FORBIDDEN}

@@ -25,6 +25,8 @@ from tests.soak.lanes.operators import Operators
 from tests.soak.lanes.storm import MoveStorm, Storm, moves_first
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 FIRST, _, LAST = os.environ.get("NODEROTATION_HISTORY_SEEDS", "").partition("-")
 USUAL_SEEDS = sized((1, 102), soak=(1, 3, 5, 7, 102, 104, 116, 122))
 """In storm 102, a node ends unseen while the observed periods have no hole. In the later ones, only

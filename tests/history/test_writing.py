@@ -18,6 +18,8 @@ from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import NAMESPACE, Shape
 from tests.scenarios.policies import closed_window
 
+pytestmark = pytest.mark.long
+
 ONE_NODE = Shape(stateful=0, stateless=1)
 
 HEARTBEAT = ("PATCH", "/apis/noderotation.io/v1alpha1/rotationpolicies/api/status")

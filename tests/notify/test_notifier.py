@@ -234,6 +234,7 @@ sender.announce([pickle.load(sys.stdin.buffer)] * 5)
 """
 
 
+@pytest.mark.long
 def test_the_queued_messages_are_sent_while_the_process_exits(tmp_path: Path) -> None:
     with Loopback() as receiver:
         (tmp_path / "urls").write_text(f"json://{receiver.address}")

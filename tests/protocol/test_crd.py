@@ -135,6 +135,7 @@ def with_defaults(part: Json, value: object) -> object:
     return value
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", good())
 def test_both_fill_in_the_same_defaults(name: str) -> None:
     spec = good()[name]["spec"]
@@ -223,6 +224,7 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
     }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("field", RULES)
 def test_each_rule_has_a_policy_that_only_it_refuses_and_names_its_field(field: str) -> None:
     rule = RULES[field]
@@ -289,6 +291,7 @@ def changed(at: tuple[str | int, ...], value: object) -> Json:
     return {"metadata": {"name": "a"}, "spec": spec}
 
 
+@pytest.mark.long
 @pytest.mark.slow_except("'x'", "-1", "[{}]")
 @pytest.mark.parametrize("value", ODD, ids=lambda value: repr(value)[:20])
 def test_what_the_schema_refuses_the_hooks_refuse_at_the_same_field(value: object) -> None:

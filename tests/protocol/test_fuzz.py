@@ -98,6 +98,7 @@ def test_one_place_holds_something_else(data: st.DataObject) -> None:
     read_or_refused(changed(REQUESTS[at], place, value))
 
 
+@pytest.mark.long
 @pytest.mark.slow_except("null")
 @pytest.mark.parametrize("value", [GONE, None, 0, []], ids=["gone", "null", "0", "[]"])
 def test_each_place_holds_something_else(value: object) -> None:

@@ -464,6 +464,7 @@ def test_two_queries_cannot_have_the_same_name() -> None:
     assert "has the name 'down' twice" in parsed.problems[0].message
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "values"),
     [

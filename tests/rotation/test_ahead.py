@@ -46,6 +46,8 @@ from tests.forecast.dumps import (
 )
 from tests.forecast.test_move_in_window import BOTH, database
 
+pytestmark = pytest.mark.long
+
 AHEAD = policy(rotateAhead=True)
 """Three rotations fit into each night, and two with the margin."""
 
@@ -117,7 +119,7 @@ def test_other_durations_and_failures_lose_no_node(flags: str) -> None:
 def test_check_and_plan_recommend_the_setting_only_where_it_saves_a_node() -> None:
     assert (
         "Set rotateAhead to true, which saves 2 of them"
-        in run("check", policy(), pool(), *burst(8)).stdout
+        in run("check --all", policy(), pool(), *burst(8)).stdout
     )
     remedy = week(policy(), pool(), *burst(8))["remedies"][0]
     assert (remedy["change"], remedy["lateBefore"], remedy["lateAfter"]) == (
@@ -125,8 +127,8 @@ def test_check_and_plan_recommend_the_setting_only_where_it_saves_a_node() -> No
         2,
         0,
     )
-    assert "BurstShortfall" not in run("check", AHEAD, pool(), *burst(8)).stdout
-    for command in ("check", "plan --all"):
+    assert "BurstShortfall" not in run("check --all", AHEAD, pool(), *burst(8)).stdout
+    for command in ("check --all", "plan --all"):
         text = run(command, policy(), pool(), *burst(8, "20h")).stdout
         assert "will expire" in text
         assert "rotateAhead" not in text
@@ -148,18 +150,18 @@ def test_the_burst_of_a_large_pool_is_saved() -> None:
 def test_check_counts_what_expires_in_spite_of_the_setting() -> None:
     world = (AHEAD, pool(), *burst(12, "68h"))
     assert len(week(*world)["missed"]) == 3
-    assert "In total, 3 NodeClaims will expire" in run("check", *world).stdout
+    assert "In total, 3 NodeClaims will expire" in run("check --all", *world).stdout
 
 
 def test_check_blames_a_freeze_that_covers_all_windows() -> None:
     frozen = pool(marks=ours(freeze="9999-12-31T00:00:00Z"))
-    assert "End the NodePool's freeze" in run("check", AHEAD, frozen, *burst(7)).stdout
+    assert "End the NodePool's pause" in run("check --all", AHEAD, frozen, *burst(7)).stdout
     assert len(week(AHEAD, frozen, *burst(7))["missed"]) == 7
 
 
 def test_a_node_that_never_becomes_due_is_saved() -> None:
     world = (pool(), node("a", "100h", life="120h"))
-    assert "saves 1 of them" in run("check", policy(ageThreshold="200h"), *world).stdout
+    assert "saves 1 of them" in run("check --all", policy(ageThreshold="200h"), *world).stdout
     assert week(policy(ageThreshold="200h"), *world)["remedies"][0]["lateAfter"] == 0
     assert starts(week(policy(ageThreshold="200h", rotateAhead=True), *world)) == "a 6 02:09"
 
@@ -249,18 +251,18 @@ def test_a_node_that_is_about_to_go_early_is_no_successor() -> None:
 
 def test_the_status_names_the_early_rotations() -> None:
     world = (AHEAD, pool(), *burst(7))
-    text = " ".join(run("status", *world).stdout.split())
+    text = " ".join(run("status --all", *world).stdout.split())
     assert "3 nodes will be rotated early" in text
     assert "The first is NodeClaim a, at Wed 2026-11-04 02:09 UTC." in text
     marks = ours(state="pending", started_at=at("-1m"))
     world = (AHEAD, pool(marks=ours(active_rotation="a")), node("a", "140h", marks=marks))
-    assert "NodeClaim a is rotated early." in run("status", *world).stdout
+    assert "NodeClaim a is rotated early." in run("status --all", *world).stdout
     status = json.loads(run("status --output json", *world).stdout)["pools"][0]
     assert status["ahead"] == [{"nodeClaim": "a", "start": at("-1m")}]
 
 
 def test_a_value_that_is_no_boolean_is_refused() -> None:
-    result = run("check", policy(rotateAhead="often"), pool())
+    result = run("check --all", policy(rotateAhead="often"), pool())
     assert result.exit_code == 1
     assert "spec.rotateAhead" in result.output
     assert "often" in result.output

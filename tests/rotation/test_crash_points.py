@@ -89,6 +89,7 @@ def points() -> dict[Journey, list[tuple[Passed, Point]]]:
     return found
 
 
+@pytest.mark.long
 def test_the_journeys_take_every_step() -> None:
     journeys = (*JOURNEYS, *MOVE_JOURNEYS)
     taken = {passed.decision.step for journey in journeys for passed in recorded(journey)[1]}
@@ -113,6 +114,7 @@ def test_there_are_many_crash_points(capsys: pytest.CaptureFixture[str]) -> None
     assert number >= FLOOR
 
 
+@pytest.mark.long
 @pytest.mark.slow_except("surge", "fallback", "aborted", "preempted")
 @pytest.mark.parametrize("journey", JOURNEYS, ids=lambda journey: journey.name)
 def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
@@ -125,6 +127,7 @@ def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
     assert bad == []
 
 
+@pytest.mark.long
 @pytest.mark.slow_except(one_in=5)
 @pytest.mark.parametrize("journey", JOURNEYS, ids=lambda journey: journey.name)
 def test_replicas_that_take_turns_tell_and_count_the_same(journey: Journey) -> None:

@@ -46,6 +46,7 @@ def test_an_undisturbed_journey_reports_its_course_and_leaves_no_label(journey: 
     assert (reasons, exclusion(cluster)) == JOURNEYS[journey]
 
 
+@pytest.mark.long
 @pytest.mark.slow_except("the policy is lost")
 @every_journey
 def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:

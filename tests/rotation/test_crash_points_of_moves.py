@@ -121,6 +121,7 @@ def test_faults_strike_at_every_kind_of_write() -> None:
     assert {step: kinds & struck[step] for step, kinds in CAN.items()} == CAN
 
 
+@pytest.mark.long
 @pytest.mark.slow_except("a failed restart is undone")
 @every_journey
 def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:

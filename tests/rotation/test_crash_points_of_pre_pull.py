@@ -17,6 +17,8 @@ from tests.support.live import POD
 from tests.support.mishaps import Fault, Journey
 from tests.support.pulls import PULLER, is_pulling, kubelet_reports, not_found, suspend, world
 
+pytestmark = pytest.mark.long
+
 WITHOUT_PRE_PULL = {Step.DECIDE_DELETE, Step.DRAINING, Step.COMPLETED, Step.IDLE}
 """The steps that a pre-pull does not change. The other crash-point tests strike at them."""
 strict = partial(world, failurePolicy="Fail")

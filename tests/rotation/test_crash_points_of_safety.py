@@ -22,6 +22,8 @@ from tests.support.mishaps import Fault, Journey, Run
 from tests.support.recording import Passed
 from tests.support.safety_journeys import OUTCOMES, SAFETY_JOURNEYS, has_no_repair
 
+pytestmark = pytest.mark.long
+
 MARKERS = (names.LAST_CHANCE, names.FOR_DRIFT, names.WAITING)
 RECORDS = (
     names.MOVING,

@@ -33,6 +33,8 @@ from tests.support.stopped_moves import COURSES, JudgedMove, before_each_sync
 from tests.support.way_back import HOLD_WHILE, OLD_NODE, is_protected, time_between
 from tests.support.workloads import app_of, is_ready
 
+pytestmark = pytest.mark.long
+
 
 def change_strategy(move: JudgedMove) -> None:
     policy = move.run.cluster.policies["api"]

@@ -119,7 +119,7 @@ def test_a_max_age_without_a_reserve_gets_a_finding(
 def test_a_max_age_that_equals_expire_after_is_described_without_a_warning() -> None:
     objects = (policy(maxAge="336h"), pool())
     assert findings(*objects) == {}
-    assert "a blocked node has no reserve" in " ".join(run("check", *objects).stdout.split())
+    assert "a blocked node has no reserve" in " ".join(run("check --all", *objects).stdout.split())
 
 
 def test_a_retired_nodepool_needs_no_reserve() -> None:
@@ -129,11 +129,11 @@ def test_a_retired_nodepool_needs_no_reserve() -> None:
 def test_a_max_age_below_the_gap_between_windows_gets_a_finding_that_blocks_nothing() -> None:
     objects = (policy(maxAge="3h"), pool())
     assert list(findings(*objects)) == ["MaxAgeTooShort"]
-    assert run("check", *objects).exit_code == 0
+    assert run("check --all", *objects).exit_code == 0
 
 
 def test_check_states_the_age_and_the_reserve() -> None:
-    text = run("check", LIMITED, pool()).stdout
+    text = run("check --all", LIMITED, pool()).stdout
     assert "A node is rotated in the last window before maxAge (7d)." in text
     assert "has at least 7 more windows before it expires at age 14d." in text
     assert "No problems found." in text

@@ -32,6 +32,8 @@ from tests.support.pulls import (
 )
 from tests.support.world import NOW, World, nodeclaim, placeholder, workload
 
+pytestmark = pytest.mark.long
+
 FAILED = announced("RotationFailed")
 UNREACHABLE = waiting("ErrImagePull", f'failed to pull "{IMAGE}": connection refused')
 strict = partial(world, failurePolicy="Fail")

@@ -28,6 +28,8 @@ from tests.support.sizes import sized
 from tests.support.walk import Walk
 from tests.support.world import NOW, World, node, nodeclaim, policy, workload
 
+pytestmark = pytest.mark.long
+
 WALKS = int(os.environ.get("NODEROTATION_WALKS", "0"))
 PASSES = (Walk.stale, Walk.lost, Walk.repeated, Walk.dies, Walk.fails, Walk.meanwhile,
           Walk.overlapped)  # fmt: skip

@@ -92,7 +92,7 @@ def test_too_few_windows_are_fatal_only_under_auto() -> None:
 
 
 def test_a_misspelt_keyword_is_refused_with_a_hint() -> None:
-    result = run("check", on(TWICE, ageThreshold="calender"), pool())
+    result = run("check --all", on(TWICE, ageThreshold="calender"), pool())
     assert result.exit_code == 1
     assert "'calender'" in result.stdout
     assert "write calendar" in result.stdout.lower()
@@ -128,6 +128,7 @@ def test_check_states_the_cost_and_what_lowers_it(
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("days", "life"), [(TWICE, "342h"), (WEEKDAYS, "168h"), (DAYS[:4], "336h")]
 )
@@ -157,13 +158,13 @@ def test_an_exclusion_that_is_longer_than_a_life_is_explained(size: int, life: s
     assert f"nodes need an expireAfter of {life}. Set that before 2026-11-0" in message
     assert planned(rules, pool(), *nodes, flags="--for 40d")["missed"]
     assert planned(rules, pool(life=life), *nodes, flags="--for 40d")["missed"] == []
-    assert "Outlasts" not in run("check", rules, pool(life=life), *nodes).stdout
+    assert "Outlasts" not in run("check --all", rules, pool(life=life), *nodes).stdout
 
 
 def test_no_life_is_advised_that_auto_mode_does_not_allow() -> None:
     auto_mode = pool(life="500h")
     auto_mode["spec"]["template"]["spec"]["nodeClassRef"]["group"] = "eks.amazonaws.com"
-    text = run("check", on(["Sat"], exclusions=days_off(7, 28), **CALENDAR), auto_mode).stdout
+    text = run("check --all", on(["Sat"], exclusions=days_off(7, 28), **CALENDAR), auto_mode).stdout
     assert ("Auto Mode does not allow" in text, "raise expireAfter to" in text) == (True, False)
 
 
@@ -192,7 +193,7 @@ def test_an_exclusion_that_has_begun_names_only_the_nodes_that_expire_in_it() ->
         ((policy(exclusions=days_off(0, 1)), pool()), "the window is excluded"),
         (
             (policy(), pool(marks=ours(freeze=at("24h")))),
-            "the NodePool is frozen during the window",
+            "paused during the window",
         ),
     ],
 )

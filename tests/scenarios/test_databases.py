@@ -19,6 +19,8 @@ from tests.scenarios.policies import policy
 from tests.scenarios.stage import Object
 from tests.scenarios.world import World
 
+pytestmark = pytest.mark.long
+
 MINUTE = 60
 PRIMARY = "pa-db-0"
 

@@ -31,6 +31,7 @@ def stage() -> Iterator[Pools]:
         yield made
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("cordon", ["AtOnce", "WhenReady"])
 def test_the_load_balancer_gets_three_minutes_whatever_the_ready_timeout(
     stage: Pools, cordon: str
@@ -46,6 +47,7 @@ def test_the_load_balancer_gets_three_minutes_whatever_the_ready_timeout(
     assert len(stage.told("DeregistrationStarted")) == len(stage.told("RotationCompleted")) == 1
 
 
+@pytest.mark.long
 def test_two_lanes_always_leave_a_local_service_a_target(stage: Pools) -> None:
     stage.app("blue", "3")
     stage.app("green", "3")

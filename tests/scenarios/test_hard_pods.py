@@ -105,6 +105,7 @@ def test_a_local_volume_keeps_a_node_that_its_pod_names(stage: Pools, strategy: 
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("strategy", ["Surge", "Recreate"])
 def test_a_pod_that_names_its_node_is_warned_of(stage: Pools, strategy: str) -> None:
     stage.app("named", "1", nodeSelector={HOST: _only_host(stage)})

@@ -15,6 +15,8 @@ from tests.scenarios.hard_pools import ASSUMED, Pools
 from tests.scenarios.manifests import NAMESPACE, ZONES, Shape, lodgers
 from tests.scenarios.wishes import CPU, HOST, ZONE, mounting, zonal_volume
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def stage() -> Iterator[Pools]:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+import pytest
+
 from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import name_of
@@ -14,6 +16,8 @@ from tests.scenarios.policies import policy
 from tests.scenarios.wishes import CPU
 from tests.soak.lanes.direct import DirectStage
 from tests.soak.lanes.move_deeds import NodeFault
+
+pytestmark = pytest.mark.long
 
 POOL = "shop"
 

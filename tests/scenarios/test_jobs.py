@@ -16,6 +16,8 @@ from tests.scenarios.manifests import NAMESPACE, job
 from tests.scenarios.policies import ALWAYS_OPEN
 from tests.scenarios.stage import Object
 
+pytestmark = pytest.mark.long
+
 MINUTE = 60
 JOBS: Object = {"closeBefore": "5m"}
 

@@ -19,6 +19,8 @@ from tests.scenarios.hard_pools import Pools, WithCommands
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 
+pytestmark = pytest.mark.long
+
 MINUTE = 60
 STRICT: Object = {"enabled": True, "failurePolicy": "Fail"}
 
@@ -71,7 +73,7 @@ def test_a_deleted_tag_evicts_nothing_and_the_other_node_is_rotated(stage: Pools
     assert [one.deleted is not None for one in rotations(stage.changes, "pa")] == [False, True]
     assert "Image deleted of Pod" in stage.told("PrePullFailed")[0]
     assert (own_pods(stage), len(stage.api.find("NodeClaim"))) == ([], 2)
-    assert "failed in the pre-pull" in " ".join(stage.command("status").output.split())
+    assert "failed in the pre-pull" in " ".join(stage.command("status", "--all").output.split())
 
 
 def test_status_and_plan_show_a_pull_and_the_uninstall_removes_it(stage: Pools) -> None:
@@ -83,7 +85,7 @@ def test_status_and_plan_show_a_pull_and_the_uninstall_removes_it(stage: Pools) 
     (rotation,) = pool["rotations"]
     assert (pool["reason"], rotation["boundSeconds"]) == ("PrePulling", 15 * MINUTE)
     assert (rotation["prePull"]["state"], rotation["prePull"]["missing"]) == ("pulling", 1)
-    assert "is pulling 1 image onto" in " ".join(stage.command("status").output.split())
+    assert "is pulling 1 image onto" in " ".join(stage.command("status", "--all").output.split())
     assert "the pre-pull is assumed to take 2m" in stage.command("plan", "--all").output
     planned = json.loads(
         stage.command("plan", "--output=json", f"--at={stamp(stage.now())}").output

@@ -40,6 +40,8 @@ from tests.scenarios.wishes import apart_from
 from tests.soak.lanes.direct import DirectStage
 from tests.soak.lanes.move_deeds import NodeFault
 
+pytestmark = pytest.mark.long
+
 POOL = "shop"
 APP = f"{POOL}-wide"
 QUICK = Pace(spread=0)

@@ -26,6 +26,8 @@ from tests.scenarios.test_wide import APP, POOL, SLOW, Night
 from tests.scenarios.wide import wide_deployment
 from tests.soak.lanes.direct import DirectStage
 
+pytestmark = pytest.mark.long
+
 HALF: Object = {"parallelism": "50%", "maxUnavailable": "50%"}
 
 

@@ -88,6 +88,7 @@ def _halt_on_a_bad_image(stage: Pools) -> World:
     return world
 
 
+@pytest.mark.long
 def test_a_bad_image_costs_one_node_and_a_fixed_image_ends_the_halt(stage: Pools) -> None:
     world = _halt_on_a_bad_image(stage)
     (broken,) = (pod for pod in stage.pods("Running") if not is_ready(pod))
@@ -237,6 +238,7 @@ def _cpus(stage: Pools, claim: str) -> str | None:
     return label(last.object, CPU)
 
 
+@pytest.mark.long
 def test_a_drift_loop_stays_stopped_for_hours(stage: Pools) -> None:
     world = stage.pool()
     stage.app("a", "3")

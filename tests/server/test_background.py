@@ -11,6 +11,8 @@ from hooks.server.threads import MAX_BACKGROUND_JOBS
 from tests.server.plain import Server, serving
 from tests.server.times import Gate, wait_until
 
+pytestmark = pytest.mark.long
+
 
 def leave_jobs(server: Server, *jobs: dict[str, str]) -> None:
     assert server.post(json.dumps({"afterwards": jobs}).encode()).status_code == 200

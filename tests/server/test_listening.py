@@ -77,6 +77,7 @@ def test_a_port_in_use_is_reported_with_the_setting_to_change() -> None:
             listen(address)
 
 
+@pytest.mark.long
 @needs_ipv6
 def test_the_hook_server_answers_on_both_families(tmp_path: Path) -> None:
     with plain.serving(tmp_path, host="") as server:
@@ -86,6 +87,7 @@ def test_the_hook_server_answers_on_both_families(tmp_path: Path) -> None:
                 assert answer_of(peer)[0] == 200
 
 
+@pytest.mark.long
 @needs_ipv6
 def test_the_webhook_serves_tls_and_plain_http_on_both_families(tmp_path: Path) -> None:
     with secure.serving(tmp_path, host="") as server:

@@ -21,6 +21,8 @@ from tests.server.peers import answer_of, trickle
 from tests.server.plain import HEAD, LIMIT, READ_TIME, THREADS, TOKEN, Server, request, serving
 from tests.server.times import PATIENT, SOON, Gate, wait_until
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:

@@ -18,6 +18,7 @@ from tests.server.times import wait_until
 from tests.server.tls_files import HOST, client
 
 
+@pytest.mark.long
 def test_only_the_first_port_is_https_whatever_a_peer_says(server: Server) -> None:
     claims = b"X-Forwarded-Proto: %b\r\nX-Forwarded-Ssl: %b\r\n"
     schemes = []

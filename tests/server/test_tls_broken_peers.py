@@ -16,6 +16,8 @@ from tests.server.peers import received
 from tests.server.secure import LIMIT, THREADS, WRITE_TIME, Server, hello, request, sent, unexpected
 from tests.server.times import wait_until
 
+pytestmark = pytest.mark.long
+
 
 def reset(peer: socket.socket) -> None:
     """Hang up without a word."""

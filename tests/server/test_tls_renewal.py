@@ -28,6 +28,8 @@ from tests.server.secure import (
 from tests.server.times import wait_until
 from tests.server.tls_files import Pair, client, issued
 
+pytestmark = pytest.mark.long
+
 
 def test_new_connections_see_new_certificates_and_old_ones_go_on(tmp_path: Path) -> None:
     with serving(tmp_path) as server, closing(server.connect()) as kept:

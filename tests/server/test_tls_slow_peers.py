@@ -31,6 +31,8 @@ from tests.server.secure import (
 )
 from tests.server.times import PATIENT, SOON, Gate, wait_until
 
+pytestmark = pytest.mark.long
+
 TRICKLES = (
     (b"", b""),
     (b"", hello()),

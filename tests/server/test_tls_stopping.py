@@ -8,10 +8,14 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
+import pytest
+
 from tests.server.peers import answer_of
 from tests.server.secure import CLIENT, THREADS, request, serving, unexpected
 from tests.server.times import PATIENT, SOON, Gate, wait_until
 from tests.server.tls_files import HOST
+
+pytestmark = pytest.mark.long
 
 BUT_AT_ITS_END = tuple(name for name in PATIENT if name != "LINGER")
 

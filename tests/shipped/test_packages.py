@@ -32,6 +32,11 @@ def test_no_module_of_the_image_lacks_what_was_left_out(image: Image) -> None:
     assert "hooks.cluster.credentials" in loaded.split()
 
 
+def test_the_image_has_the_forecast_but_no_simulator(image: Image) -> None:
+    (package,) = image.root.glob("opt/noderotation/lib/*/site-packages/noderotation")
+    assert ((package / "forecast").is_dir(), (package / "simulator").exists()) == (True, False)
+
+
 def test_the_sbom_lists_what_is_in_the_image(image: Image) -> None:
     listed = {one["name"] for one in json.loads(image.sbom.read_text())["packages"]}
     assert {"noderotation", "kubernetes", "gunicorn", "libc6"} <= listed

@@ -14,6 +14,8 @@ from noderotation.simulator.cluster.store.kinds import DEPLOYMENTS
 from noderotation.simulator.verdict.queries import is_leaving, is_ready
 from tests.simulator.drains import NEW, OLD, SHOP, SPARE, TILL, Shop
 
+pytestmark = pytest.mark.long
+
 DENIED, DONE = 429, 201
 GAP = ["ready_pod_remains", "ready_endpoint_remains"]
 ROLLED = [names.DRAIN_TRIGGERED, names.DRAIN_COMPLETED]

@@ -12,6 +12,8 @@ from tests.soak.promises import PROMISES
 from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.long
+
 FIRST, _, LAST = os.environ.get("NODEROTATION_SEEDS", sized("1-3", soak="1-1000")).partition("-")
 KNOWN_FAILURES = {
     636: KnownFailure(

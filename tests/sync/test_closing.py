@@ -32,6 +32,8 @@ from tests.support.surroundings import later
 from tests.support.workloads import protected, replica
 from tests.support.world import NOW, YOUNG, World, nodeclaim, placeholder, policy, workload
 
+pytestmark = pytest.mark.long
+
 BEFORE_THE_WINDOW = "2026-11-30T17:30:00Z"
 """The next window opens in half an hour, and lasts until after the nodes expire."""
 LONG_AGO = "2026-11-29T10:00:00Z"

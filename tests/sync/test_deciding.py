@@ -118,6 +118,7 @@ def _has_deleted_other(run: Run) -> bool:
     return claim is None or "deletionTimestamp" in claim["metadata"]
 
 
+@pytest.mark.long
 def test_a_canary_that_turns_not_ready_at_any_time_stops_the_delete_of_the_other_lane() -> None:
     undisturbed, syncs = _second_lane_after_a_canary(), 0
     while not _has_deleted_other(undisturbed):
@@ -199,6 +200,7 @@ def _told(name: str) -> Json:
     return told
 
 
+@pytest.mark.long
 @pytest.mark.slow_except(one_in=10)
 @pytest.mark.parametrize(
     "name",

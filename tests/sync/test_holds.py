@@ -89,6 +89,7 @@ def returned_pods(decisions: Sequence[Decision]) -> list[EvictPods]:
     return [write for write in evictions if write.move.returned is not None]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", USABLE)
 def test_a_hold_stops_all_but_a_return_and_stays_while_its_query_holds(
     name: str, queries: Queries
@@ -114,6 +115,7 @@ def test_a_hold_stops_all_but_a_return_and_stays_while_its_query_holds(
         assert names.HOLD not in response.get("annotations", {})
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "name", [name for name in USABLE if re.search("move|round|deregist", name)]
 )

@@ -179,6 +179,7 @@ def with_condition(kind: str, status: str, *nodes: str) -> World:
     return world
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "kind",
     [

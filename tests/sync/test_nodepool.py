@@ -21,6 +21,8 @@ from tests.support.mergepatch import merged
 from tests.support.plausible import CHECKS, implausible
 from tests.support.world import uid_of
 
+pytestmark = pytest.mark.long
+
 ELSEWHERE = {
     Code.SHORT_LEAD,  # told of single NodeClaims, not of a pool
 }

@@ -77,6 +77,7 @@ def _steady() -> list[str]:
     ]
 
 
+@pytest.mark.long
 @pytest.mark.slow_except(one_in=5)
 @pytest.mark.parametrize("name", _steady())
 def test_the_same_is_not_told_again(name: str) -> None:
@@ -108,6 +109,7 @@ def test_the_next_pass_goes_on_behind_those_that_the_first_could_read() -> None:
     assert second[0] not in first
 
 
+@pytest.mark.long
 def test_a_census_of_several_passes_is_told_once_and_whole() -> None:
     """Told in parts, it would change at each pass, three lines a minute for as long as they last."""
     crowd = [f"old-{number:03}" for number in range(250)]

@@ -27,6 +27,8 @@ from tests.support.fixtures import NODEPOOL, Fixture, every, load
 from tests.support.live import Json, Live
 from tests.sync.test_steady import AT_AN_EDGE, counters
 
+pytestmark = pytest.mark.long
+
 UNTROUBLED = [
     one.name for one in every(NODEPOOL) if not one.troubles and "raises" not in one.expected
 ]

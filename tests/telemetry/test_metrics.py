@@ -360,6 +360,7 @@ def test_a_pool_that_is_heard_of_keeps_its_counters_though_its_passes_fail() -> 
     assert samples(metrics, "noderotation_completed_total")["api", "success"] == 1
 
 
+@pytest.mark.long
 def test_a_thousand_pools_come_and_go_without_leaving_series_behind() -> None:
     clock = Clock()
     metrics = Metrics(clock)

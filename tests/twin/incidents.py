@@ -75,9 +75,9 @@ def bad_image_and_edits(app: App, repair: timedelta) -> None:
 
 # Days of crash loops take too long to simulate.
 @entry(INCIDENTS, repair=(2 * HOUR, 12 * HOUR))
-def leaking_image(app: App, repair: timedelta) -> None:
+def leaking_image(app: App, repair: timedelta, lasts: str = "8m") -> None:
     """The node class gets an image on which Pods are OOM-killed eight minutes after each start."""
-    _roll_out_fault(app, OOM_AFTER, "8m", repair)
+    _roll_out_fault(app, OOM_AFTER, lasts, repair)
 
 
 @entry(INCIDENTS, repair=REPAIRS)

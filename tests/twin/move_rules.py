@@ -29,7 +29,7 @@ _RETURNS_THAT_END_A_WINDOW = 2
 _START_THAT_NO_MOVE_AWAITS = 4 * HOUR
 """A Pod that needs this long takes a whole window to start, so its move goes back in every attempt.
 
-``docs/reference/limits.md`` states this limit.
+``docs/reference/safety.md`` states this limit.
 """
 
 

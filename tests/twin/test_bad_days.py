@@ -25,6 +25,8 @@ from tests.twin.verdict import (
     unrequested_starts_outside_windows,
 )
 
+pytestmark = pytest.mark.long
+
 IMAGE = app(incidents.new_image, DAY)
 """It arrives an hour before Tuesday's window."""
 LOAD = MONDAY + 3 * DAY + 9 * HOUR

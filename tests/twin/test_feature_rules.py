@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
 from tests.twin import catalogue
 from tests.twin.clusters import DAY, EVERY_DAY, Cluster
 from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.twin.measures import OUTAGE, ROTATED
 from tests.twin.playing import play
 from tests.twin.situations import app, counts, judged
+
+pytestmark = pytest.mark.long
 
 BRIEF = Cluster((), duration=4 * DAY, lifetime=4 * DAY, days=EVERY_DAY)
 

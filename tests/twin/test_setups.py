@@ -40,6 +40,8 @@ from tests.twin.timeline import Timeline, pool_of
 from tests.twin.variants import Variant
 from tests.twin.verdict import breaches
 
+pytestmark = pytest.mark.long
+
 BRIEF = Cluster((), duration=6 * DAY, lifetime=4 * DAY, days=EVERY_DAY)
 
 

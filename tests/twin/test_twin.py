@@ -33,6 +33,7 @@ SINGLE = Arrival("single", catalogue.single)
 BAD_IMAGE = Arrival("image", partial(incidents.bad_image, repair=9 * DAY), DAY)
 
 
+@pytest.mark.long
 @pytest.mark.slow_except("2")
 @pytest.mark.parametrize("seed", [1, 2])
 def test_a_random_cluster_keeps_the_rules(seed: int) -> None:

@@ -34,6 +34,7 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 
 PERMISSION_MISSING: Final = "The hook server lacks the permission to patch NodePools."
+"""The stored value of ``budgets-refused`` for a refusal by RBAC."""
 _GRANT: Final = (
     "Set the chart value manageBudgets.enabled=true, or apply manifests/overlays/manage-budgets."
 )
@@ -71,7 +72,7 @@ _TEXTS: Final[Mapping[Obstacle, tuple[str, str]]] = {
     ),
     Obstacle.NOT_WRITTEN: (
         "noderotation has not written or renewed its disruption budgets.",
-        "If this lasts for more than a minute, check that the hook server and Metacontroller are running.",
+        "If this lasts for more than a minute, check that noderotation and Metacontroller are running.",
     ),
 }
 """The cause and the advice for the obstacles whose text has only one form."""
@@ -265,9 +266,10 @@ def _explain(obstacle: Obstacle, pool: Pool, policy: Policy, now: datetime) -> t
     if obstacle is Obstacle.LISTED:
         return _explain_listed(disruption, policy)
     if obstacle is Obstacle.REFUSED:
-        allow = "Allow the hook server to change spec.disruption.budgets, or add these yourself:"
-        is_by_rbac = disruption.refusal == PERMISSION_MISSING
-        return disruption.refusal[:_MAX_QUOTE], _GRANT if is_by_rbac else allow
+        allow = "Allow noderotation to change spec.disruption.budgets, or add these yourself:"
+        if disruption.refusal == PERMISSION_MISSING:
+            return "noderotation lacks the permission to patch NodePools.", _GRANT
+        return disruption.refusal[:_MAX_QUOTE], allow
     values = {
         "policy": policy.name,
         "unrotated": why_not_rotated(pool, policy, now),

@@ -96,7 +96,7 @@ class Reason(StrEnum):
     FROZEN = Traits(
         "Frozen", Topic.POOL, OnDelete.STEP_BACK, Delay.OWN, Detail.SENTENCE,
         warns=False, intended=True, timed=True, harm=None, event=None,
-        meaning=f"the NodePool's {names.FREEZE} annotation pauses rotations",
+        meaning="a user has paused the NodePool's rotations",
         advice="To end the pause early, run `noderotation pause POOL --cancel`.",
     )
     ON_HOLD = Traits(
@@ -156,7 +156,7 @@ class Reason(StrEnum):
     MOVE_NOT_PERMITTED = Traits(
         "MoveNotPermitted", Topic.POOL, OnDelete.STEP_BACK, Delay.OWN, Detail.SENTENCE,
         warns=True, intended=False, timed=False, harm=None, event=Event(On.POOL | On.CLAIM, "Warning"),
-        meaning="the hook server may not evict Pods or taint Nodes, as MoveFirst requires",
+        meaning="noderotation may not evict Pods or taint Nodes, as MoveFirst requires",
         advice="Run `noderotation doctor`, and apply what is missing.",
     )
     NO_CANDIDATE = Traits(
@@ -516,7 +516,7 @@ class Reason(StrEnum):
     )
     HOST_OF_ANOTHER_POOL = stage(
         "HostOfAnotherPool", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
-        meaning="the successor is in another NodePool, which is frozen, halted or not selected",
+        meaning="the successor is in another NodePool, which is paused, halted or not selected",
     )
     CONFLICT = stage(
         "Conflict", Topic.SYNC, OnDelete.STOP, event=None,

@@ -149,7 +149,7 @@ def describe_refusal(reader: Reader, workload: Progress, waited: str, kept: Cont
 def describe_next_attempt(wait: Wait) -> str:
     """Return sentences that say why a node waits for its next attempt."""
     if wait.scope is Scope.ATTEMPT:
-        return "The node is in its back-off after a failed attempt."
+        return "The node waits after a failed attempt."
     latest = wait.returns[-1]
     if wait.scope is Scope.NODE:
         return f"The move of this node's Pods went back. {latest.cause}"

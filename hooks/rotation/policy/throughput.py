@@ -115,7 +115,7 @@ def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
             f"{len(missed)} NodeClaims have no usable maintenance window left before they expire. In "
             f"total, {len(missed)} will expire without a rotation. "
             + (
-                "End the NodePool's freeze earlier, with `noderotation pause POOL --cancel`."
+                "End the NodePool's pause earlier, with `noderotation pause POOL --cancel`."
                 if frozen
                 else "Add a window before they expire."
             )

@@ -19,7 +19,7 @@ from hooks.rotation.successor.requirements import is_determined_by
 
 STRANDED_ADVICE: Final = (
     "The NodePool has a limit of 0. Make sure that surge.successorNodePools selects another NodePool"
-    " that has room, is neither halted nor frozen, and suits the Pods' node selectors and tolerations."
+    " that has room, is neither halted nor paused, and suits the Pods' node selectors and tolerations."
 )
 RETIRED_ADVICE: Final = (
     "If you are retiring this NodePool, select the NodePools that take over its Pods in the policy's "

@@ -33,7 +33,7 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         yield HeldBy("deletion", "the NodePool is being deleted")
     if pool.health_unknown is not None:
         yield HeldBy(
-            "healthUnknown", f"the hook server reports {pool.health_unknown.message[:500]!r}"
+            "healthUnknown", f"a health check failed with {pool.health_unknown.message[:500]!r}"
         )
     if isinstance(policy, InvalidPolicy):
         # Whether the failures would halt the NodePool depends on the policy's failureThreshold.
@@ -42,7 +42,7 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
     if policy.move_first and pool.move_problem:
         why = (
             "noderotation may not move Pods. Only a node in its last window is rotated, as with Surge."
-            f" The hook server reports {pool.move_problem[:700]!r}"
+            f" The cause is {pool.move_problem[:700]!r}"
         )
         yield HeldBy("moveNotPermitted", why)
     found = _held_by(pool, policy, now, suspended=False)

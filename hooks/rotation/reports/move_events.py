@@ -83,14 +83,14 @@ def describe_refusals(refusals: MoveRefusals, namespace: str) -> str:
     """Return what the user must change so that Pods can be moved, or "" if the API server refuses nothing."""
     if refusals.eviction:
         return (
-            "The hook server may not evict Pods, which the strategy MoveFirst needs. Apply"
+            "noderotation may not evict Pods, which the strategy MoveFirst needs. Apply"
             " manifests/overlays/move-first, or set moveFirst.enabled=true in the Helm release, to install"
             f" the ClusterRole {names.EVICTION_ROLE}"
             f"{QUOTE_BEGINS}{refusals.eviction[:_MAX_QUOTE_LENGTH]}"
         )
     if refusals.taint:
         return (
-            f"The hook server may not set the taint {names.CLOSED} on a Node, which the strategy"
+            f"noderotation may not set the taint {names.CLOSED} on a Node, which the strategy"
             " MoveFirst needs in order to send a Pod back. Change the admission policy or webhook so"
             f" that it allows this from the ServiceAccount {namespace}/noderotation-hooks"
             f"{QUOTE_BEGINS}{refusals.taint[:_MAX_QUOTE_LENGTH]}"

@@ -17,7 +17,7 @@ from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import format_go_duration, format_timestamp
 from hooks.rotation.model.images import PullProblem
-from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.nodes import ABORTED_BY_USER, Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
@@ -117,7 +117,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         text = (
             f"The rotation was rolled back, because the NodePool's {names.FREEZE} annotation"
             " paused it for longer than surge.readyTimeout. The rotation will start again"
-            " after the freeze"
+            " after the pause"
         )
         return postpone_attempt(rotation, reason, text)
     if reason is Reason.ON_HOLD:
@@ -232,6 +232,8 @@ def fail_attempt(
     claim = rotation.claim
     retry_count = min(claim.failed_attempts + 1, MAX_RETRY_COUNT)
     event = events.failed_event(rotation.view, claim, retry_count, text)
+    if reason is Reason.ABORTED:
+        cause = ABORTED_BY_USER
     changes = record_attempt_end(ClaimState.FAILED, rotation.now) | {
         names.RETRY_COUNT: str(retry_count),
         names.FAILURE_CAUSE: cause or None,

@@ -119,7 +119,7 @@ def _event(obs: Observation, hold: Hold) -> EmitEvent:
     if hold.error:
         # A Prometheus that fails now and then begins many holds. One Warning a day is enough.
         name = event_name(obs.pool.uid, hold.name, obs.now.date().isoformat())
-        advice = "Correct the query or the hook server's access to Prometheus, and run `noderotation doctor`."
+        advice = "Correct the query or noderotation's access to Prometheus, and run `noderotation doctor`."
         return event_about(
             obs.pool, name, names.HOLD_QUERY_FAILED, f"{hold.message} {advice}", obs.now
         )

@@ -64,7 +64,7 @@ def install_step(release: Release | None) -> Step:
 
 def permission_step(release: Release | None) -> Step:
     """Return the step that lets an existing installation keep the disruption budgets."""
-    message = "Allow the hook server to patch NodePools, unless you have done so"
+    message = "Allow noderotation to patch NodePools, unless you have done so"
     values: dict[str, object] = {"manageBudgets.enabled": True}
     return _upgrade_step(release, message, "manageBudgets.enabled=true", values)
 

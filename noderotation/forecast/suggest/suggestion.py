@@ -17,11 +17,17 @@ from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity, is_
 from noderotation.forecast.check_report import PoolSchedule, Row, build_check_report
 from noderotation.forecast.model.comparison.alone import build_alone
 from noderotation.forecast.model.comparison.comparison import Comparison
-from noderotation.forecast.model.comparison.pod_risks import EXPLANATIONS, PDB_CLOSES
+from noderotation.forecast.model.comparison.pod_risks import (
+    EXPLANATIONS,
+    PDB_BLOCKS_RETURN,
+    PDB_CLOSES,
+    return_risks,
+)
 from noderotation.forecast.model.comparison.replicas import replicas_of
 from noderotation.forecast.model.comparison.scaled_budgets import scaled_budgets
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.engine.starting_pods import with_started_pods
 from noderotation.forecast.model.plan.failed_nodes import FailedNode
 from noderotation.forecast.node_life import WORTHWHILE_SAVING, node_life_of
 from noderotation.forecast.snapshot import Snapshot
@@ -86,7 +92,7 @@ class Suggestion:
     is_strengthened: bool
     """Whether a setting was changed for the sake of the pessimistic forecast."""
     comparison: Comparison
-    """The whole cluster with the policies and the required changes, beside the cluster as it is."""
+    """The NodePools of the request with the policies and the required changes, and as they are."""
     compared_span: timedelta
     cluster: Snapshot
     """The cluster as it is."""
@@ -124,6 +130,7 @@ def suggest(
     Raise :class:`noderotation.forecast.model.engine.event_queue.ForecastTooLarge` if there are too many
     rotations to simulate.
     """
+    cluster = replace(cluster, fleet=with_started_pods(cluster.fleet, now))
     fleet = cluster.fleet
     active = cluster.as_if_active().fleet
     progress("Simulating the cluster as it is")
@@ -172,6 +179,13 @@ def suggest(
     common = min(spans.values(), default=SHORTEST_SPAN)
     alone = build_alone(active, now, replace(request.assumed, span=common))
     changes = pool_changes(needs, applied.fleet, budgets, request, now)
+    comparison = compare_with_today((active, applied.fleet), alone, today, after)
+    if request.pools or request.skipped_pools:
+        # The graceful drain also helps the other NodePools, which is no merit of these policies.
+        asked = set(filter(request.includes, fleet.node_pools))
+        comparison = comparison.narrowed(
+            asked, lambda node: node.claim.pool in asked, lambda _: True
+        )
     applies = any(draft.policy != draft.replaced for draft in drafts)
     return Suggestion(
         now,
@@ -191,6 +205,7 @@ def suggest(
         slow,
         spans,
         [
+            *_return_notes(applied.fleet, [after[name] for name in spans]),
             *_policy_notes(drafts, suspended=fleet.suspended),
             *_pool_notes(needs, request),
             *_max_age_notes(needs, request, now),
@@ -209,7 +224,7 @@ def suggest(
             _describe_drift([each for each in needs if each.pool.name in spans], before, after, now)
         ),
         is_strengthened,
-        compare_with_today((active, applied.fleet), alone, today, after),
+        comparison,
         alone.assumed.span,
         cluster,
         [node for name in spans for node in after[name].failed],
@@ -358,12 +373,19 @@ def _max_age_notes(needs: Sequence[Needs], request: Request, now: datetime) -> I
                 pools_by_text[text].append(each.pool.name)
         elif each.current is None and (lower := lowered_max_age(Timetable(policy, each.pool, now))):
             text = (
-                "The expireAfter of {} cannot safely be lengthened. To give blocked nodes a reserve"
-                f" before it, run this again with --max-age {format_manifest_duration(lower)}."
+                "Blocked nodes of {} have no reserve before they expire. To give them one, run this again"
+                f" with --max-age {format_manifest_duration(lower)}."
             )
             pools_by_text[text].append(each.pool.name)
     for text, pools in pools_by_text.items():
         yield text.format(named_pools(pools))
+
+
+def _return_notes(fleet: Fleet, forecasts: Sequence[PoolForecast]) -> Iterator[str]:
+    lives = (node for each in forecasts for node in each.nodes)
+    if risks := list(return_risks(fleet, lives)):
+        more = f" The same applies to {counted(len(risks) - 1, 'more Pod')}." if risks[1:] else ""
+        yield f"Warning {PDB_BLOCKS_RETURN}: Pod {risks[0].pod.key} {risks[0].detail}.{more}"
 
 
 def _autoscaler_notes(fleet: Fleet) -> Iterator[str]:
@@ -398,6 +420,7 @@ def _savings(
         # A few more hours of maxAge drift no node, so even a small saving is worth them.
         if life.is_limited_by_max_age and change.saving >= _LEAST_SAVING:
             savings[entry.pool] = advice
-        elif change.saving >= WORTHWHILE_SAVING:
+        # Unless noderotation takes over drift, Karpenter would replace all nodes of the changed template.
+        elif change.saving >= WORTHWHILE_SAVING and by_name[entry.pool].can_change_template:
             savings[entry.pool] = f"{advice} That drifts its nodes."
     return savings

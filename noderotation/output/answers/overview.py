@@ -31,6 +31,8 @@ _MAX_NAMED: Final = 2
 def alone_headline(report: Report, place: str = "") -> str:
     """Return a sentence on how many nodes Karpenter expires, and when."""
     total = report.comparison.expected.total
+    if not report.fleet.claims:
+        return "There are no nodes to plan for."
     if not total.drained:
         return f"Karpenter expires no node{place} {parts.period(report)}."
     burst = f"up to {total.most_at_once:,} at once ({parts.when(report, total.most_at_once_at)})"
@@ -67,7 +69,8 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
         yield cost_sentence(report.comparison)
     yield from _findings(report)
     # Beside the drift, too few NodePools would fit to give a true picture.
-    if pool is None and (complete or not any(each.drifted for each in report.drift)):
+    has_room = complete or not any(each.drifted for each in report.drift)
+    if pool is None and report.fleet.claims and has_room:
         yield _pool_table(report)
     outages = [
         (

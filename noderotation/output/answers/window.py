@@ -82,7 +82,7 @@ def window_sentences(report: Report, selection: Selection) -> Iterator[str]:
             failed = [node for node in report.plan.failed if node.life.claim.pool in names]
             text = failed_nodes.conditional(text, failed)
         if not any(selection.windows[name].capacity for name in names):
-            text += " An exclusion or a freeze covers that window."
+            text += " An exclusion or a pause covers that window."
         if window.end > report.plan.until:
             text += " The plan ends before that window closes."
         yield text

@@ -69,6 +69,9 @@ def _group(
         (partial(_NAME_OR_NUMBER.sub, ""), 2),
         (lambda _: "", 2),
     )
+    kinds = {(entry.noun, entry.summary) for entry in entries}
+    # A row matters more than the details of another row's explanation, unless some rows must go anyway.
+    has_room_for_all = room is not None and screen.height(rows) + 2 * len(kinds) <= room
     groups: list[tuple[list[str], list[str]]] = []
     for key, most in levels:
         members = defaultdict(list)
@@ -84,7 +87,8 @@ def _group(
             for name, (top, _) in zip(members, groups, strict=False)
             if name[1] and top[-1].endswith(" ...")
         ]
-        height = sum(screen.height([*top, lines[0]]) for top, lines in groups)
+        needed = (lines if has_room_for_all else lines[:1] for _, lines in groups)
+        height = sum(map(screen.height, (*needed, *(top for top, _ in groups))))
         if room is None or (height <= room and len(cut) == len(set(cut))):
             break
     return groups

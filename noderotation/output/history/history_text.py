@@ -28,8 +28,6 @@ _PROBLEMS: Final = {
 }
 _PROBLEM_HEADER: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "AFTERWARDS")
 _HEADER: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "OUTCOME", "TOOK", "REASON")
-_ROOM_FOR_OTHERS: Final = 4
-"""The lines that the problems leave for the other records, including the table's header."""
 _ROOM_FOR_GAPS: Final = 3
 _ROOM_FOR_INCIDENTS: Final = 7
 
@@ -37,6 +35,8 @@ _ROOM_FOR_INCIDENTS: Final = 7
 def history_text(history: History, screen: Screen) -> str:
     """Return the text of ``noderotation history``."""
     head = [line for text in _summary(history) for line in screen.wrap(text, most=2)]
+    if screen.unlimited:
+        head += (line for text in _statistics(history) for line in screen.wrap(text))
     head += incident_lines(history, screen)
     tail = _gap_lines(history, screen, _ROOM_FOR_GAPS)
     newest_first = history.records[::-1]
@@ -51,7 +51,7 @@ def history_text(history: History, screen: Screen) -> str:
     room = screen.room_after(head, tail, ["", ""])
     body, shown = list[str](), 0
     if entries:
-        free = room and room - 1 - (_ROOM_FOR_OTHERS if others else 0)
+        free = room and room - 1
         lines, shown = explained_table(screen, _PROBLEM_HEADER, entries, ("NODEPOOL", "NODE"), free)
         body += ["", *lines]
     rows = (_cells(record, history) for record in others[:room])
@@ -95,18 +95,8 @@ def _summary(history: History) -> Iterator[str]:
         return
     yield f"{scope}: {describe_counts(Counter(record.outcome.value for record in records))}."
     rotated = [record for record in records if record.outcome is Outcome.ROTATED]
-    if durations := [took for record in rotated if (took := _duration(record)) is not None]:
-        first = min(record.times.started_at or record.times.ended_at for record in rotated)
-        yield (
-            f"Rotations ran from {period.briefly(first)} to {period.briefly(rotated[-1].times.ended_at)}."
-            f" The median took {format_age(median_low(durations))}, and the longest"
-            f" {format_age(max(durations))}."
-        )
     if forced := [pod for record in records for pod in record.forced_pods]:
         yield describe_forced_pods(forced)
-    pools = Counter(record.node_pool for record in rotated)
-    if len(pools) > 1:
-        yield f"Rotated by NodePool: {', '.join(f'{name} {n:,}' for name, n in pools.most_common())}."
     unusual = {
         "started outside a maintenance window": sum(r.in_window is False for r in rotated),
         "drained without a new node (forceful fallback)": sum(
@@ -116,6 +106,21 @@ def _summary(history: History) -> Iterator[str]:
     }
     if any(unusual.values()):
         yield f"Of the rotated nodes: {', '.join(f'{n:,} {text}' for text, n in unusual.items() if n)}."
+
+
+def _statistics(history: History) -> Iterator[str]:
+    period = history.period
+    rotated = [record for record in history.records if record.outcome is Outcome.ROTATED]
+    if durations := [took for record in rotated if (took := _duration(record)) is not None]:
+        first = min(record.times.started_at or record.times.ended_at for record in rotated)
+        yield (
+            f"Rotations ran from {period.briefly(first)} to {period.briefly(rotated[-1].times.ended_at)}."
+            f" The median took {format_age(median_low(durations))}, and the longest"
+            f" {format_age(max(durations))}."
+        )
+    pools = Counter(record.node_pool for record in rotated)
+    if len(pools) > 1:
+        yield f"Rotated by NodePool: {', '.join(f'{name} {n:,}' for name, n in pools.most_common())}."
 
 
 def _gap_lines(history: History, screen: Screen, room: int) -> list[str]:
@@ -154,7 +159,7 @@ def _problem(record: RotationRecord, history: History) -> Entry:
         )
     noun = _PROBLEMS[record.outcome]
     if record.outcome is Outcome.FAILED and record.times.returned_at is not None:
-        noun = "returned move"
+        noun = "return"
     return Entry(noun, summary, detail, [*_cells(record, history)[:5], afterwards])
 
 

@@ -26,6 +26,7 @@ from noderotation.output.compact_yaml import yaml_line, yaml_lines
 from noderotation.output.comparison import MEASURES, measure_fields, measure_rows
 from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
 from noderotation.output.members import finding_fields, node_fields
+from noderotation.output.one_screen import one_screen, paragraph
 from noderotation.output.protection import gap_sentences
 from noderotation.output.suggest.manifest import (
     Fields,
@@ -49,9 +50,7 @@ _GISTS: Final[Mapping[str, str]] = {
 }
 """The meaning of the findings whose own message does not begin with it."""
 _BENEFITS_SHOWN: Final = 2
-_WHOLE_SUMMARY: Final = (
-    "Add `> policies.yaml` to see the benefits, any nodes at risk, and more advice."
-)
+_WHOLE_SUMMARY: Final = "Add --all to see the benefits, any nodes at risk, and more advice."
 
 
 def policies_yaml(suggestion: Suggestion) -> str:
@@ -136,6 +135,34 @@ def outlook_text(suggestion: Suggestion) -> str:
     return "\n".join((verdict_text(suggestion), *details))
 
 
+def short_outlook(suggestion: Suggestion, height: int) -> list[str]:
+    """Return the verdict, the cost, and as many of the problems as fit into ``height`` lines."""
+    screen = Screen()
+    problems = (
+        *_describe_left_out(suggestion),
+        *_describe_gaps(suggestion),
+        *_describe_unsolved(suggestion),
+        *_describe_findings(suggestion),
+    )
+    parts = [paragraph(0, _verdict(suggestion), screen)]
+    parts += (paragraph(2, text, screen) for text in _describe_costs(suggestion))
+    parts += (
+        paragraph(1, text, screen)._replace(is_required=not n) for n, text in enumerate(problems)
+    )
+    parts += (paragraph(2, text, screen) for text in (*suggestion.notes, *suggestion.drift))
+    return one_screen([parts], screen, "`noderotation suggest --all` shows more.", height)
+
+
+def _describe_costs(suggestion: Suggestion) -> Iterator[str]:
+    costs = "; ".join(
+        f"{row.label} {row.alone} -> {row.planned}"
+        for row in measure_rows(suggestion.comparison)
+        if row.is_cost and row.change
+    )
+    if costs:
+        yield f"Cost in {format_human_duration(suggestion.compared_span)}: {costs}."
+
+
 def _with_template_steps_merged(suggestion: Suggestion) -> Sequence[Step]:
     """Return the steps with one sentence in place of the commands, if ``expireAfter`` needs several."""
     fixed = [change.fixes for change in suggestion.changes]
@@ -154,14 +181,8 @@ def _with_template_steps_merged(suggestion: Suggestion) -> Sequence[Step]:
 def brief_text(suggestion: Suggestion) -> str:
     """Return a summary that omits the benefits, the optional changes and the causes of unsolved problems."""
     required = [step for step in suggestion.steps if step.required]
-    costs = "; ".join(
-        f"{row.label} {row.alone} -> {row.planned}"
-        for row in measure_rows(suggestion.comparison)
-        if row.is_cost and row.change
-    )
-    span = format_human_duration(suggestion.compared_span)
-    texts = (_verdict(suggestion), costs and f"Cost in {span}: {costs}.", _WHOLE_SUMMARY)
-    closing = (line for text in texts if text for line in _comment(text))
+    texts = (_verdict(suggestion), *_describe_costs(suggestion), _WHOLE_SUMMARY)
+    closing = (line for text in texts for line in _comment(text))
     return "\n".join((*_detail_lines(suggestion, required, ()), *closing))
 
 
@@ -223,7 +244,10 @@ def _comparison_lines(suggestion: Suggestion) -> list[str]:
         Screen().width - len("# "),
     )
     hours = f" Working hours: {comparison.hours.title}." if "working" in "".join(table) else ""
-    return [*(f"# {line}" for line in table), *_comment(f"This covers all NodePools.{hours}")]
+    scope = "all NodePools"
+    if suggestion.request.pools or suggestion.request.skipped_pools:
+        scope = named_pools(comparison.expected.pools, 3)
+    return [*(f"# {line}" for line in table), *_comment(f"This covers {scope}.{hours}")]
 
 
 def _verdict(suggestion: Suggestion) -> str:

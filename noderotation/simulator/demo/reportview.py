@@ -62,9 +62,7 @@ def show_report(console: Console, end: Report) -> None:
     _print_table(console, _rotations(end, width))
     if end.failed_syncs:
         often = "once" if end.failed_syncs == 1 else f"{end.failed_syncs} times"
-        failed = (
-            f"Calls to the hook server failed {often}. The first error was: {end.first_failure}"
-        )
+        failed = f"Calls to noderotation failed {often}. The first error was: {end.first_failure}"
         console.out("\n".join(wrapped(failed, width)))
     console.out("\n".join(_verdict(end, width)), style="green" if end.verdict.is_pass else "red")
     if end.comparison is not None:

@@ -85,7 +85,7 @@ def announcement(moment: Moment) -> str:
     if moment.change.kind != "Event" or moment.before:
         return ""
     if event.get("reason") == SYNC_ERROR:
-        return "A call to noderotation's hook server failed. Rotations wait until a call succeeds."
+        return "A call to noderotation failed. Rotations wait until a call succeeds."
     if event.get("reason") in _QUOTED_EVENTS:
         return f"Event {event['reason']}: {with_short_names(event['message'])}"
     return ""

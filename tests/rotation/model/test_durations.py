@@ -211,6 +211,7 @@ def test_stamps_read_back(at: datetime) -> None:
     assert parse_timestamp(format_timestamp(at)) == at.replace(microsecond=0)
 
 
+@pytest.mark.long
 @given(st.text(max_size=80))
 def test_no_text_brings_the_parsers_down(text: str) -> None:
     assert isinstance(parse_timestamp(text), datetime | Malformed)

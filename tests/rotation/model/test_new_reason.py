@@ -9,7 +9,11 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.docs.pages import ROOT
+
+pytestmark = pytest.mark.long
 
 ENTRY = """
     SOLAR_STORM = Traits(
@@ -33,7 +37,7 @@ print(json.dumps({
     "sync": [decision.reason, *(line.warning for line in decision.reports)],
     "events": [[each.reason, each.kind, each.warning, each.note] for each in decision.events],
     "docs": generate((ROOT / "docs/reference/reasons.md").read_text()),
-    **{words: run(words, *objects).stdout for words in ("status", "plan --all", "plan --output html")},
+    **{words: run(words, *objects).stdout for words in ("status --all", "plan --all", "plan --output html")},
 }))
 """
 
@@ -55,7 +59,7 @@ def test_the_event_the_log_the_commands_and_the_docs_follow_from_one_entry(tmp_p
     assert event == ["SolarStorm", "NodePool", True]
     assert note.startswith("No rotation starts, because a storm is raging. ")
     assert note.endswith(". Wait for calm.")
-    assert "SolarStorm" in seen["status"]
+    assert "SolarStorm" in seen["status --all"]
     assert "because a storm is raging" in seen["plan --all"]
     assert "What to do: Wait for calm." in seen["plan --all"]
     assert "A storm is raging" in seen["plan --output html"]

@@ -40,6 +40,8 @@ from tests.twin.apps import REGISTRY, App, image_of
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
 from tests.twin.timeline import DO_NOT_DISRUPT
 
+pytestmark = pytest.mark.long
+
 
 def test_two_apps_without_their_images_stop_only_their_own_nodes() -> None:
     run = night(*on_own_nodes(6), NEW_IMAGE, without_image("app-0", "app-1"), until=5 * HOUR)

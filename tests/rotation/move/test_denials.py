@@ -13,6 +13,8 @@ from tests.rotation.move.nights import NEW_IMAGE, evictions, service, with_featu
 from tests.twin.clusters import MINUTE
 from tests.twin.playing import TwinStage, play
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize(
     ("status", "message"),

@@ -32,6 +32,8 @@ from tests.twin.clusters import HOUR, MINUTE, Arrival
 from tests.twin.measures import outages
 from tests.twin.timeline import Timeline, is_serving, node_of
 
+pytestmark = pytest.mark.long
+
 BEFORE_THE_SUCCESSOR = descheduler(HOUR + timedelta(seconds=20))
 """Its first run finds the old node cordoned, and the successor still starting."""
 AFTER_THE_SUCCESSOR = descheduler(HOUR + timedelta(seconds=110))

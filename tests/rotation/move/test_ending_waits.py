@@ -38,6 +38,8 @@ from tests.twin.measures import FORCED, measure
 from tests.twin.playing import TwinStage
 from tests.twin.timeline import DO_NOT_DISRUPT, OWN_ALARM, Timeline
 
+pytestmark = pytest.mark.long
+
 LONG_LIVED = replace(MOVE_FIRST, lifetime=90 * DAY)
 FOR_DRIFT = with_features(LONG_LIVED, rotateDrifted=True)
 WITH_DEADLINE = with_features(FOR_DRIFT, drift={"deadline": "36h"})

@@ -37,6 +37,8 @@ from tests.rotation.move.test_ordinary_troubles import (
 from tests.twin.apps import App
 from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival
 
+pytestmark = pytest.mark.long
+
 LEAKING_IMAGE = NEW_IMAGE, on_new_nodes(OOM_AFTER, "2m")
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
+
 from tests.rotation.move.nights import at, hosts, with_features
 from tests.rotation.move.two_nodepools import (
     SPOT,
@@ -18,6 +20,8 @@ from tests.rotation.move.two_nodepools import (
 from tests.twin import playing
 from tests.twin.clusters import DAY, HOUR, MINUTE, POOL, Arrival
 from tests.twin.timeline import Timeline
+
+pytestmark = pytest.mark.long
 
 
 def play(*arrivals: Arrival, until: timedelta) -> Timeline:

@@ -42,6 +42,8 @@ from tests.twin.apps import App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
 from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, node_of
 
+pytestmark = pytest.mark.long
+
 ABOUT_THE_TIMEOUT = 17 * 60
 """The seconds of ``recoveryTimeout``, of a late resync and of one more start."""
 

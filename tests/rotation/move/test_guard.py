@@ -42,6 +42,7 @@ def evictions_of_stale_sync(move: JudgedMove, annotations: dict[str, str]) -> tu
     return run.cluster.evicted[len(move.run.cluster.evicted) :]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("key", PAUSES)
 @pytest.mark.parametrize(
     ("eviction", "is_refused"),

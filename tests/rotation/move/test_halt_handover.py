@@ -36,6 +36,8 @@ from tests.twin.apps import App
 from tests.twin.clusters import HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster
 from tests.twin.timeline import Timeline
 
+pytestmark = pytest.mark.long
+
 PINNED = 10 * HOUR
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from hooks import names
 from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
 from noderotation.simulator.cluster.controllers.kubelets import DEAD, KUBELET, READY_AFTER
@@ -32,6 +34,8 @@ from tests.scenarios.policies import stamp
 from tests.twin.apps import REGISTRY, SMALL, App
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
 from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, node_of
+
+pytestmark = pytest.mark.long
 
 DATABASE = service("db", kind="StatefulSet")
 REGISTRY_DOWN = at(40 * MINUTE, lambda it: it.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))

@@ -17,6 +17,8 @@ from tests.scenarios.faults import set_image
 from tests.scenarios.manifests import Shape, lodgers
 from tests.soak.lanes.direct import DirectStage
 
+pytestmark = pytest.mark.long
+
 
 class LostResponse(DirectStage):
     """Loses the first response that removes the annotation ``key`` from the NodePool."""

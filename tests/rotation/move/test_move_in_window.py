@@ -38,6 +38,8 @@ from tests.twin.clusters import HOUR, MINUTE, MONDAY, Arrival, Cluster
 from tests.twin.playing import TwinStage, play
 from tests.twin.timeline import DO_NOT_DISRUPT, MOVE_IN_WINDOW, Timeline, time_of
 
+pytestmark = pytest.mark.long
+
 BOTH = {DO_NOT_DISRUPT: "true", MOVE_IN_WINDOW: "true"}
 EITHER_KIND = pytest.mark.parametrize("kind", ["StatefulSet", "Deployment"])
 EITHER_GRACE = pytest.mark.parametrize("grace", [None, HOUR], ids=["endless", "limited"])

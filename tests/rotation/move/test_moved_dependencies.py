@@ -24,6 +24,8 @@ from tests.twin.apps import App
 from tests.twin.clusters import HOUR, MINUTE, Arrival
 from tests.twin.timeline import is_serving
 
+pytestmark = pytest.mark.long
+
 APPS = [
     service("canary", cpu="3500m"),
     *(service(f"app-{n}", cpu="1100m", after=2 * MINUTE) for n in range(3)),

@@ -44,6 +44,8 @@ from tests.twin.clusters import HOUR, MINUTE, Arrival
 from tests.twin.measures import FORCED, measure
 from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, is_serving, node_of
 
+pytestmark = pytest.mark.long
+
 ONE_AT_A_TIME = {"maxUnavailable": 1}
 SECOND = MINUTE / 60
 

@@ -29,6 +29,8 @@ from tests.twin.apps import LARGE, App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, SECOND_POOL, Arrival
 from tests.twin.timeline import Timeline
 
+pytestmark = pytest.mark.long
+
 UNTIDY = LONG_LIVED.with_default_consolidation()
 
 

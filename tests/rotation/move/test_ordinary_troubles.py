@@ -51,6 +51,8 @@ from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
 from tests.twin.playing import play
 from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, is_serving, node_of
 
+pytestmark = pytest.mark.long
+
 CONSOLIDATING = MOVE_FIRST.with_default_consolidation()
 WEB = service("web", 2)
 FREEZE = partial(annotate_pool, key=names.FREEZE, value=stamp(MONDAY + DAY))

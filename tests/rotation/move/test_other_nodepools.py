@@ -54,6 +54,8 @@ from tests.twin.apps import App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster
 from tests.twin.timeline import pool_of
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize(
     ("cluster", "changes"),

@@ -22,6 +22,8 @@ from tests.rotation.move.two_nodepools import fail_on_image, pairs
 from tests.twin import playing
 from tests.twin.clusters import HOUR, MINUTE, Arrival
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])
 @pytest.mark.parametrize("changes", [(), (NEW_IMAGE,)], ids=["same image", "new image"])

@@ -53,6 +53,7 @@ def model_server(kind: str, download: timedelta, loading: timedelta) -> Arrival:
     return Arrival("model", create, ZERO)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("kind", "download", "loading"), [("Deployment", 35, 0), ("StatefulSet", 12, 25)]
 )
@@ -67,6 +68,7 @@ def test_a_long_init_container_costs_one_restart(kind: str, download: int, loadi
     assert not remaining_old_nodes(run)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("strategy", "joins", "starts", "timeout"),
     [("MoveFirst", 9, "8m", "15m"), ("Surge", 4, "30m", "15m"), ("Surge", 9, "1m", "5m")],

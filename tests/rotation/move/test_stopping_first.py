@@ -31,6 +31,8 @@ from tests.twin import catalogue, ordinary
 from tests.twin.apps import SMALL, App
 from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival
 
+pytestmark = pytest.mark.long
+
 LOCK = Arrival("lock", ordinary.locking, ZERO)
 QUOTA = Arrival("quota", ordinary.full_quota, ZERO)
 WEB = service("web", 2)

@@ -34,6 +34,8 @@ from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 from tests.twin.clusters import DAY, HOUR, MINUTE
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(autouse=True)
 def hung_unmount(monkeypatch: pytest.MonkeyPatch) -> None:

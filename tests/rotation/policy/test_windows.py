@@ -349,6 +349,7 @@ def test_open_means_what_the_wall_clock_says(windows: tuple[Window, ...], minute
     assert (open_occurrence(windows, at) is not None) == reads_open(windows, at)
 
 
+@pytest.mark.long
 @settings(max_examples=40)
 @given(windows_of(list(FIXED)))
 def test_p_is_the_largest_gap_between_openings_of_the_wall_clock(

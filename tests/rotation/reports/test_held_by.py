@@ -33,11 +33,11 @@ def _pool(**changes: Any) -> Observation:
 @pytest.mark.parametrize(
     ("seen", "word", "says"),
     [
-        (replace(SEEN, settings=SUSPENDED), "NODEROTATION_SUSPEND", "hook server is suspended"),
+        (replace(SEEN, settings=SUSPENDED), "NODEROTATION_SUSPEND", "is suspended"),
         (
             _pool(freeze=NOW + DAY),
             "freeze",
-            "api, because the NodePool is frozen until 2026-12-02T00:00:00Z",
+            "paused until 2026-12-02T00:00:00Z",
         ),
         (
             _pool(freeze=Malformed("true")),

@@ -333,7 +333,8 @@ def test_of_several_pools_the_one_with_an_outage_has_the_next_step() -> None:
     text = " ".join(run("status", *world).stdout.split())
     assert text.startswith("Down now: Deployment shop/web. Cause: Pod shop/web-new reports")
     assert (text.count("Next step"), text.count("Next step, for NodePool api: Pin")) == (1, 1)
-    assert "Stopped: NodePool aaa: Rotations are on hold" in text
+    assert "aaa On hold" in text
+    assert "Stopped: NodePool aaa: Rotations are on hold" in run("status --all", *world).stdout
     assert "Then run `noderotation status POOL` for NodePool aaa." in text
 
 

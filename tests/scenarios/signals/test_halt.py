@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from unittest.mock import ANY
 
+import pytest
+
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from tests.scenarios.driver import begin
 from tests.scenarios.manifests import Shape
 from tests.scenarios.signals import normalized
 from tests.scenarios.signals.embedded import EmbeddedListeningStage
 from tests.scenarios.stage import Object
+
+pytestmark = pytest.mark.long
 
 
 def test_a_halt_shows_in_the_metrics_and_the_status_until_the_user_resumes() -> None:

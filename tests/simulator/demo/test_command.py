@@ -64,6 +64,7 @@ def test_a_history_that_cannot_be_written_is_refused_before_the_demo(tmp_path: P
     assert f"Cannot write {file}: No such file or directory" in " ".join(done.stderr.split())
 
 
+@pytest.mark.long
 @pytest.mark.slow_except("15")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_a_demo_that_is_ended_leaves_its_history_and_nothing_else(

@@ -22,7 +22,7 @@ EVERY = (*MUTANTS, *MORE_MUTANTS, *DRAIN_MUTANTS)
 SAMPLE = ("the cordon is left out", "every eviction is allowed", "the webhook isn't registered")
 """The fixtures kill the mutants in seconds. That the demo finds each of them too takes minutes to show."""
 PLAYED = sized([mutant for mutant in EVERY if mutant.name in SAMPLE], soak=list(EVERY))
-pytestmark = pytest.mark.timeout(2 * LONGEST)
+pytestmark = [pytest.mark.long, pytest.mark.timeout(2 * LONGEST)]
 
 
 def demo(mutant: Mutant, folder: Path) -> Ran:

@@ -131,12 +131,7 @@ def test_hooks_that_fail_are_told_of_once_for_each_message() -> None:
     shown.see(Change(500, 500, "Event", "ADDED", failed))
     shown.see(Change(510, 510, "Event", "MODIFIED", failed | {"count": 2}))
     said = [one.text for one in shown.messages]
-    assert (
-        said.count(
-            "A call to noderotation's hook server failed. Rotations wait until a call succeeds."
-        )
-        == 1
-    )
+    assert said.count("A call to noderotation failed. Rotations wait until a call succeeds.") == 1
     assert len(said) == len(told().messages) + 1
 
 

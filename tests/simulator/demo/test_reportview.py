@@ -85,7 +85,7 @@ def test_failed_calls_of_the_hooks_come_first() -> None:
     on = console(terminal=False)
     show_report(on, told)
     lines = written(on).splitlines()
-    assert lines[4] == "Calls to the hook server failed 4 times. The first error was: Sync error: a"
+    assert lines[4] == "Calls to noderotation failed 4 times. The first error was: Sync error: a"
     assert lines[5].startswith("FAIL: The demo found 2 violations")
 
 

@@ -85,13 +85,13 @@ BROKEN_PROMISES = (
     _without(
         "a rotation starts in an open window",
         "inside_the_windows",
-        "rotation/checks/start",
+        "rotation/checks/may_start/start",
         "    PoolCheck(window_is_open, routine=True),\n",
     ),
     _without(
         "under a freeze a surge waits",
         "holds_are_kept",
-        "rotation/checks/guards",
+        "rotation/checks/may_write/guards",
         "pool.pause_reason(write.now)",
         "None",
     ),

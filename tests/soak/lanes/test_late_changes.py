@@ -20,6 +20,8 @@ from tests.scenarios.manifests import Shape
 from tests.scenarios.usable import is_work
 from tests.soak.lanes.direct import DirectStage
 
+pytestmark = pytest.mark.long
+
 
 class LateChange(DirectStage):
     """Calls ``change`` while the hook server's first delete is on its way."""

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.soak.lanes.storm import MOVED, SHARED, URGENT, WENT_BACK, WideStorm, weather
+
+pytestmark = pytest.mark.long
 
 
 def test_no_invariant_breaks() -> None:

@@ -102,7 +102,7 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
     )
     if candidate.situation.policy.successor_pools is not None:
         detail += (
-            ", or check the other NodePools in surge.successorNodePools: each is halted, frozen or full,"
+            ", or check the other NodePools in surge.successorNodePools: each is halted, paused or full,"
             f" or cannot run all Pods of Node {candidate.claim.node_name}"
         )
     return StartBlocker(Reason.NO_HEADROOM, detail=detail, limits=exceeded)

@@ -23,7 +23,7 @@ from hooks.rotation.state.halt import describe_halt, halt_of, may_replace_during
 from hooks.rotation.state.records import blocks_lane
 
 SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
-CLUSTER_SUSPENDED: Final = f"the hook server is suspended ({SUSPEND_SETTING} is true)"
+CLUSTER_SUSPENDED: Final = f"noderotation is suspended ({SUSPEND_SETTING} is true)"
 
 
 def no_fatal_finding(situation: PoolSituation) -> StartBlocker | None:
@@ -127,7 +127,7 @@ def not_frozen(situation: PoolSituation) -> StartBlocker | None:
         return _invalid_time("freeze", freeze)
     if freeze is None or situation.now >= freeze:
         return None
-    why = f"the NodePool is frozen until {format_timestamp(freeze)} (annotation {names.FREEZE})"
+    why = f"the NodePool is paused until {format_timestamp(freeze)} (annotation {names.FREEZE})"
     return StartBlocker(Reason.FROZEN, freeze, held_by=HeldBy("freeze", why, freeze))
 
 

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import Final
 
 from hooks.rotation.context import View
+from hooks.rotation.health.controllers import workloads_of_pods
 from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.present import Action, Condition, NextStep, WorkloadState
+from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import FailedRotations, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.fixes import rotation_of
@@ -18,6 +21,7 @@ from hooks.rotation.reports.incident import is_refused
 from hooks.rotation.reports.present.revisions import Suspect, step_of_repair
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.halt import name_workloads
+from hooks.rotation.state.workloads import workload_key
 
 _IN_DOUBT: Final = frozenset({Condition.DOWN, Condition.DEGRADED, Condition.UNKNOWN})
 _RETRY: Final = "noderotation then tries again by itself."
@@ -206,7 +210,7 @@ def _after_return(view: View, entry: Return, old: Claim) -> NextStep:
         return _wait(view, "The change has been taken back, so the old node can stay.")
     if Cause.REVISION in causes and (entry.revision is not None or entry.drifted):
         return Suspect(view, record).correction()
-    workloads = name_workloads(entry.failed_workloads) or "the moved workload"
+    workloads = name_workloads(_failed_workloads(view, entry)) or "the moved workload"
     if Cause.SURROUNDINGS in causes:
         text = f"Check the registry and the capacity: the new Pod of {workloads} got no image or no node."
         return NextStep(Action.INVESTIGATE, f"{text} noderotation tries again by itself.")
@@ -220,4 +224,20 @@ def _after_return(view: View, entry: Return, old: Claim) -> NextStep:
         sentences.append(
             f"If the new image {record.new_image!r} is the cause, pin the last good one."
         )
+    elif entry.drifted and old.drifted:
+        good = f"the image {old.revision.image!r}" if old.revision.image else "the last good image"
+        sentences.append(
+            "The Pod failed on a node with a new image or template. If that is the cause, pin"
+            f" {good}, or revert the change."
+        )
     return NextStep(Action.INVESTIGATE, " ".join((*sentences, _RETRY)))
+
+
+def _failed_workloads(view: View, entry: Return) -> Sequence[Workload]:
+    if entry.failed_workloads:
+        return entry.failed_workloads
+    # Releases before 0.6.0 have recorded only hashes, which the Pods on the old node can explain.
+    with suppress(ReadError):
+        pods = view.failures_reader.pods_on(entry.node)
+        return list(workloads_of_pods(p for p in pods if workload_key(p) in entry.workloads))
+    return ()

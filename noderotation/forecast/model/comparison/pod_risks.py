@@ -28,6 +28,7 @@ from noderotation.forecast.model.engine.causes import Meaning
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.job_ends import expected_end, latest_end, protection_period
 from noderotation.forecast.model.engine.move_in_window import AGAINST_CONSOLIDATION
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 from noderotation.forecast.model.plan.obstacles import (
     DRAIN_FORCED,
     SINGLE_REPLICA,
@@ -228,7 +229,7 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
     }
     moved = _pods_moved_first(plan, comparison)
     risks = [risk for claim in claims.values() for risk in _grace_risks(fleet, claim, moved)]
-    risks += _return_risks(fleet, plan)
+    risks += return_risks(fleet, plan.lives)
     for workload, replicas in comparison.replicas.items():
         for replica in replicas:
             if replica.claim is not None and replica.claim.name in claims:
@@ -290,9 +291,9 @@ def dormant_risks(fleet: Fleet, workload: Workload, comparison: Comparison) -> I
         yield from (PodRisk(code, replica.pod, replica.claim, text) for code, text in found)
 
 
-def _movable_pods(plan: Plan) -> Iterator[tuple[Pod, MovingWorkload, Claim]]:
+def _movable_pods(lives: Iterable[SimulatedNode]) -> Iterator[tuple[Pod, MovingWorkload, Claim]]:
     """Yield each Pod that the MoveFirst strategy would move off an existing node, with its workload."""
-    for life in plan.lives:
+    for life in lives:
         if life.generation or life.skip_cause is not None or life.load.movable is None:
             continue
         for workload in life.load.movable.workloads:
@@ -307,12 +308,12 @@ def _pods_moved_first(plan: Plan, comparison: Comparison) -> set[str]:
     # A node can expire before its move.
     moves = (move for own in comparison.expected.moves.values() for move in own)
     forced = {move.replica.pod.key for move in moves if move.how == "forced"}
-    return {pod.key for pod, _, _ in _movable_pods(plan)} - forced
+    return {pod.key for pod, _, _ in _movable_pods(plan.lives)} - forced
 
 
-def _return_risks(fleet: Fleet, plan: Plan) -> Iterator[PodRisk]:
+def return_risks(fleet: Fleet, lives: Iterable[SimulatedNode]) -> Iterator[PodRisk]:
     """Yield a risk for each single Pod whose PDB would refuse to let its failed replacement go back."""
-    for pod, record, claim in _movable_pods(plan):
+    for pod, record, claim in _movable_pods(lives):
         if record.stake is not Stake.NO_WAY_BACK or record.workload.ready > 1:
             continue
         if budget := budget_against_a_return(fleet, pod):

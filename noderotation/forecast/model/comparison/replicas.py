@@ -84,20 +84,20 @@ def replicas_of(fleet: Fleet, safety: Mapping[str, Safety]) -> Replicas:
     ``safety`` has the ``spec.safety`` of each NodePool's RotationPolicy. Pods that belong to their node,
     such as those of DaemonSets, are left out.
     """
-    groups: defaultdict[tuple[str, str, str], list[Pod]] = defaultdict(list)
+    groups: defaultdict[Workload, list[Pod]] = defaultdict(list)
     for pods in fleet.pods.values():
         for pod in pods:
             is_over = pod.deleting or pod.phase in FINISHED_PHASES
             if not (is_over or pod.is_daemon or pod.mirror or pod.surge_for or pod.unreadable):
                 owner = workload_of(pod)
-                groups[owner.identity if owner else (pod.namespace, "Pod", pod.name)].append(pod)
+                identity = owner.identity if owner else (pod.namespace, "Pod", pod.name)
+                # The Deployment of a streaming job's manager also owns workers that never restart.
+                groups[Workload(*identity, finite=pod.runs_to_completion)].append(pod)
     claims = {claim.node_name: claim for claim in fleet.claims.values() if claim.node_name}
     moving = workloads_in_motion(fleet)
     return {
-        Workload(*identity, finite=pods[0].runs_to_completion): tuple(
-            _with_budgets(fleet, pods, claims, safety, moving)
-        )
-        for identity, pods in sorted(groups.items())
+        workload: tuple(_with_budgets(fleet, groups[workload], claims, safety, moving))
+        for workload in sorted(groups, key=lambda each: (each.identity, each.finite))
     }
 
 

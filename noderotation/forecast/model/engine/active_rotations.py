@@ -74,6 +74,15 @@ class ActiveRotation:
         move = self.lane.to_verify
         return move is not None and move.claim == self.claim.name and move.canary
 
+    @property
+    def tests_a_change(self) -> bool:
+        """Whether the rotation is a canary whose new node differs from the old one."""
+        record = self.lane.to_verify
+        if record is None or not self.is_canary:
+            return False
+        # The successor's revision is recorded only when the Pods are about to move.
+        return self.claim.drifted if record.new is None else record.changes_revision
+
 
 def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
     """Return the NodePool's rotations that are in progress, ordered by start time."""

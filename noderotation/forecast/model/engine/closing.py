@@ -120,6 +120,8 @@ class ClosedNode:
     """Whether the NodePool's halt keeps the Node closed."""
     move: str | None
     """The name of the NodeClaim whose move keeps the Node closed, or None."""
+    is_suspect: bool
+    """Whether that move has gone back, because Pods failed on the Node."""
 
 
 def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> Iterator[ClosedNode]:
@@ -131,7 +133,13 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
         pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name), obs.now))
         is_faulty = node.name in faulty
         yield ClosedNode(
-            node.name, claims[node.name], closed_since(node), pods, is_faulty, node.closed_for
+            node.name,
+            claims[node.name],
+            closed_since(node),
+            pods,
+            is_faulty,
+            node.closed_for,
+            obs.pool.returns.suspects(node.name),
         )
 
 

@@ -33,7 +33,7 @@ from noderotation.forecast.model.engine.new_capacity import PodRank, rank_of
 
 POD_START: Final = timedelta(minutes=1)
 """How long a new Pod is assumed to take to become Ready once it has a node."""
-_STILL_STARTING: Final = timedelta(minutes=10)
+STILL_STARTING: Final = timedelta(minutes=10)
 """The age up to which a Pod that is not Ready is expected to become Ready."""
 
 
@@ -123,7 +123,7 @@ class Evictions:
         pods = () if pdb.selector is None else self._fleet.pods_in(pdb.namespace, pdb.selector)
         starting = (pod.created for pod in pods if not pod.ready)
         return any(pod.deleting for pod in pods) or any(
-            isinstance(at, datetime) and self._now - at < _STILL_STARTING for at in starting
+            isinstance(at, datetime) and self._now - at < STILL_STARTING for at in starting
         )
 
     def _opens_in_drain(self, pdbs: list[Budget], pod: Pod, safety: Safety) -> bool:

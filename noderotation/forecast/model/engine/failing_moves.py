@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -14,6 +15,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.verdicts import Verdict
 from hooks.rotation.move.progress import Progress, read_progress
 from noderotation.forecast.model.engine.fleet import Fleet
 
@@ -46,13 +48,26 @@ def expected_return(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -
         if not failing or not progress.outstanding:
             continue
         record = progress.record
-        timeout = add_clamped(record.since or now, policy.safety.recovery_timeout)
-        late = max(now, timeout, min(each.deadline for each in failing))
+        late = _late_at(progress, failing, policy, now)
         cause = quote_cause(fleet, record.workload, [each.pod for each in failing])
         if not cause:
             cause = f"Pod {failing[0].pod.key} is not Ready"
         returns.append(Return(claim.name, claim.node_name, late, (record.key,), cause))
     return min(returns, key=lambda each: each.at, default=None)
+
+
+def patience_ends(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> datetime | None:
+    """Return when the first Pod that the node's move awaits goes back unless it is Ready, or None."""
+    workloads = _progress_of(fleet, policy, claim, now)
+    awaited = (each for each in workloads if each.outstanding and each.returnable)
+    return min((_late_at(each, each.returnable, policy, now) for each in awaited), default=None)
+
+
+def _late_at(
+    progress: Progress, awaited: Sequence[Verdict], policy: Policy, now: datetime
+) -> datetime:
+    timeout = add_clamped(progress.record.since or now, policy.safety.recovery_timeout)
+    return max(now, timeout, min(each.deadline for each in awaited))
 
 
 def with_expected_stop(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> Claim:

@@ -17,6 +17,7 @@ from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 from hooks.rotation.steps.move_end import NOT_FAILURES
@@ -54,6 +55,8 @@ class Failure(NamedTuple):
     """The keys of the workloads that have failed in a move."""
     has_outage: bool = False
     """Whether the attempt has left a workload without a Ready Pod now."""
+    is_abort: bool = False
+    """Whether a user has ended the attempt, so that there is nothing to fix."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,7 +158,13 @@ def _failure_in_progress(
         return None
     because = f", because {move.cause}" if move.cause else ""
     cause = with_period(f"{outage}The move has stopped{because}")
-    return Failure(FailureKind.MOVE_STOPPED, move.stopped or now, cause, has_outage=bool(down))
+    return Failure(
+        FailureKind.MOVE_STOPPED,
+        move.stopped or now,
+        cause,
+        has_outage=bool(down),
+        is_abort=move.stop_reason == Reason.ABORTED,
+    )
 
 
 def _recorded_failures(pool: Pool, claim: Claim) -> tuple[list[Failure], int]:
@@ -178,7 +187,10 @@ def _recorded_failures(pool: Pool, claim: Claim) -> tuple[list[Failure], int]:
 def _last_rollback(pool: Pool, claim: Claim) -> Failure:
     at = claim.failed_at if isinstance(claim.failed_at, datetime) else None
     if claim.failure_cause:
-        return Failure(FailureKind.ROTATION_FAILED, at, with_period(claim.failure_cause))
+        # A move that a user has aborted is reported like any other stopped move.
+        is_stopped_move = claim.was_aborted and claim.moved_in_vain
+        kind = FailureKind.MOVE_STOPPED if is_stopped_move else FailureKind.ROTATION_FAILED
+        return Failure(kind, at, with_period(claim.failure_cause), is_abort=claim.was_aborted)
     if claim.state is ClaimState.FAILED and claim.pre_pull is not None and claim.pre_pull.detail:
         return Failure(FailureKind.ROTATION_FAILED, at, with_period(claim.pre_pull.detail))
     if claim.moved_in_vain:
@@ -196,5 +208,5 @@ def _last_rollback(pool: Pool, claim: Claim) -> Failure:
                 f" `noderotation suggest --recreate {pool.name}`."
             )
         return Failure(FailureKind.NO_NEW_NODE, at, cause)
-    cause = "The NodeClaim's Events name the cause, such as a rejected placeholder Pod or an abort."
+    cause = "The NodeClaim's Events name the cause, such as a rejected placeholder Pod."
     return Failure(FailureKind.ROTATION_FAILED, at, cause)

@@ -36,6 +36,7 @@ from noderotation.forecast.model.engine.job_ends import may_be_endless
 from noderotation.forecast.model.engine.other_pools import has_room_elsewhere
 from noderotation.forecast.model.engine.simulated_node import Assumptions, SimulatedNode
 from noderotation.forecast.model.engine.simulation import InitialPoolState, simulate, simulate_until
+from noderotation.forecast.model.engine.starting_pods import with_started_pods
 from noderotation.forecast.model.plan.failed_nodes import FailedNode, affecting, find_failed_nodes
 from noderotation.forecast.model.plan.linked_pools import linked_pools
 from noderotation.forecast.model.plan.plan import initial_states_of
@@ -95,7 +96,7 @@ def estimate_request(
     fleet: Fleet, request: Request, now: datetime, assumed: Assumptions, by: datetime | None = None
 ) -> RequestEstimate:
     """Predict the end of each requested node, whether or not ``fleet`` has the request's annotations yet."""
-    fleet = request.applied_to(fleet)
+    fleet = with_started_pods(request.applied_to(fleet), now)
     asked: defaultdict[str, list[Claim]] = defaultdict(list)
     for claim in request.claims:
         asked[claim.pool].append(claim)

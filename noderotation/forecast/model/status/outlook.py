@@ -32,6 +32,8 @@ class Outlook:
     done: datetime | None = None
     is_stalled: bool = False
     """Whether the cluster contradicts the simulation."""
+    start: datetime | None = None
+    """When the next rotation of a due node starts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +49,8 @@ class Timers:
     """The workloads that a drain in any NodePool still reserves although its time limit has passed."""
     move_ends: Sequence[datetime]
     """When each move in progress is expected to end. A move has no time limit of its own."""
+    returns: Sequence[datetime]
+    """When each failing move goes back, which changes what the whole NodePool waits for."""
 
     @property
     def phase_limits(self) -> Sequence[datetime]:
@@ -114,7 +118,10 @@ def outlook_of(
         times = [] if waiting else [*timers.phase_limits, next_due]
     blocked = stuck or unforeseen or (bool(waiting) and start is None)
     return Outlook(
-        _first_after(now, times), None if blocked else _last_end(left), stuck or unforeseen
+        next=_first_after(now, [*times, *timers.returns]),
+        done=None if blocked else _last_end(left),
+        is_stalled=stuck or unforeseen,
+        start=None if stuck else _first_after(now, [start]),
     )
 
 

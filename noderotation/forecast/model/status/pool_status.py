@@ -53,6 +53,13 @@ from noderotation.forecast.model.status.outlook import Timers, outlook_of, stuck
 from noderotation.forecast.model.status.overdue import OverdueNode, overdue_nodes
 from noderotation.forecast.model.status.pre_pull_status import PrePullStatus, pre_pull_status_of
 from noderotation.forecast.model.status.safety_status import SafetyStatus, safety_status_of
+from noderotation.forecast.model.status.upcoming import (
+    RETURN,
+    Upcoming,
+    upcoming_in_move,
+    upcoming_in_surge,
+    upcoming_when_idle,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +80,7 @@ class RotationProgress:
     pre_pull: PrePullStatus | None = None
     deregistering_until: datetime | None = None
     """When the wait for the load balancers ends, if that wait has begun and the drain has not."""
+    upcoming: Upcoming | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +94,11 @@ class PoolStatusReport:
     reason: Reason
     detail: str
     candidates: int
-    blockers: Sequence[str]
+    obstacles: Sequence[str]
+    """Sentences about blocked drains, nodes that cannot be rotated, and failed attempts."""
+    waits: Mapping[str, str]
+    """Why each due node waits, by the name of its NodeClaim."""
+    upcoming: Upcoming | None
     next_edge: datetime | None
     """When the wait that ``reason`` names is expected to end, or None if that is unknown."""
     left: int
@@ -112,6 +124,12 @@ class PoolStatusReport:
     """Whether a node expires so soon that ``present`` depends on the forecast for that node."""
     present: Present = field(default_factory=lambda: Present(ALWAYS))
     """What is down, and the next step. Only ``noderotation status`` sets it."""
+
+    @property
+    def blockers(self) -> list[str]:
+        """The ``obstacles``, and a sentence for each of the ``waits``."""
+        waits = (f"NodeClaim {claim}: {why}" for claim, why in self.waits.items())
+        return [*self.obstacles, *waits]
 
     @property
     def phase(self) -> Phase:
@@ -150,12 +168,12 @@ def pool_status_of(
     if policy is not None:
         situation = _situation_of(last_lane, policy, nodes)
         queue = _queue_status(fleet, obs, situation, rotations, remaining)
-    blockers = [
+    obstacles = [
         *_describe_blocked_drains(fleet, obs, rotations),
         *_describe_skipped_nodes(pool, remaining),
         *_describe_failed_attempts(obs),
-        *_describe_waiting_nodes(queue, decision),
     ]
+    events = [each.upcoming for each in rotations if each.upcoming is not None]
     timers = Timers(
         _time_limits(rotations, Phase.SURGING, now),
         _time_limits(rotations, Phase.DRAINING, now),
@@ -163,8 +181,12 @@ def pool_status_of(
         queue.next_due,
         stuck_workloads(fleet, now),
         _ends_of_moves(rotations, nodes),
+        [each.at for each in events if each.event == RETURN],
     )
     outlook = outlook_of(last_lane, governed, decision, remaining, timers)
+    upcoming = min(events, key=lambda each: each.at, default=None)
+    if not rotations:
+        upcoming = upcoming_when_idle(decision.reason, outlook, now)
     closed = tuple(closed_nodes_of(fleet, obs, policy))
     return PoolStatusReport(
         pool=pool.name,
@@ -174,7 +196,9 @@ def pool_status_of(
         reason=decision.reason,
         detail=decision.detail,
         candidates=queue.candidates,
-        blockers=blockers,
+        obstacles=obstacles,
+        waits=dict(_waits(queue, decision)),
+        upcoming=upcoming,
         next_edge=outlook.next,
         left=len(remaining),
         missing=sum(node.missed for node in remaining),
@@ -192,8 +216,7 @@ def _decision_of(fleet: Fleet, obs: Observation) -> Decision:
     """Return what the hook server decides for the lane of ``obs``."""
     # The user may be able to read what the hook server cannot, so the server's own report counts.
     if obs.pool.health_unknown is not None and obs.lane.anchor is None:
-        reported = f"The hook server reports: {obs.pool.health_unknown.message}"
-        return Decision(Step.IDLE, Reason.HEALTH_UNKNOWN, reported)
+        return Decision(Step.IDLE, Reason.HEALTH_UNKNOWN, obs.pool.health_unknown.message)
     decision = decide(obs, fleet)
     # Only the hook server can tell that a move is complete, because the input may lack Pods.
     if decision.step is Step.DELETE and any(
@@ -256,8 +279,32 @@ def _rotations_in_progress(
     rotations = []
     for active in active_rotations_of(obs):
         progress = _rotation_status(fleet, active, policy, obs.now)
-        rotations.append(replace(progress, early=active.claim.name in early))
+        life = next((node for node in nodes if node.claim.name == active.claim.name), None)
+        upcoming = None if policy is None else _upcoming(fleet, obs, policy, progress, life)
+        rotations.append(replace(progress, early=active.claim.name in early, upcoming=upcoming))
     return rotations
+
+
+def _upcoming(
+    fleet: Fleet,
+    obs: Observation,
+    policy: Policy,
+    progress: RotationProgress,
+    life: SimulatedNode | None,
+) -> Upcoming | None:
+    rotation = progress.rotation
+    attempt = life.attempts[0] if life is not None and life.attempts else None
+    if progress.phase is Phase.MOVING:
+        return upcoming_in_move(fleet, rotation, policy, attempt, obs.now)
+    limit = min(_time_limits((progress,), progress.phase, obs.now), default=None)
+    if progress.phase is Phase.SURGING:
+        return upcoming_in_surge(rotation, obs.pool, policy, limit or obs.now, obs.now)
+    if limit is not None and limit > obs.now:
+        return Upcoming("drain ends", limit, is_limit=True)
+    # Nothing is known about a drain that has exceeded its limit, or has taken longer than usual.
+    if limit is None and attempt is not None and attempt.end and attempt.end > obs.now:
+        return Upcoming("drain ends", attempt.end)
+    return None
 
 
 def _time_limits(
@@ -311,12 +358,14 @@ def _describe_failed_attempts(obs: Observation) -> Iterator[str]:
         if claim.pre_pull is not None and claim.state is ClaimState.FAILED:
             detail = causes.with_period(claim.pre_pull.detail)
             yield f"The last attempt to rotate NodeClaim {claim.name} failed in the pre-pull. {detail}"
+        elif claim.was_aborted:
+            yield f"A user aborted the last attempt to rotate NodeClaim {claim.name}."
         elif claim.failure_cause and claim.state is ClaimState.FAILED:
             detail = causes.with_period(claim.failure_cause)
             yield f"The last attempt to rotate NodeClaim {claim.name} failed. {detail}"
 
 
-def _describe_waiting_nodes(queue: _QueueStatus, decision: Decision) -> Iterator[str]:
+def _waits(queue: _QueueStatus, decision: Decision) -> Iterator[tuple[str, str]]:
     for claim, blocker in queue.waiting:
         # The status describes the returns and the missing permissions once.
         if blocker.reason in {Reason.WAITING_AFTER_RETURN, Reason.MOVE_NOT_PERMITTED}:
@@ -324,7 +373,7 @@ def _describe_waiting_nodes(queue: _QueueStatus, decision: Decision) -> Iterator
         text = f"NodeClaim {claim.name}: {blocker.detail}"
         # The status shows the decision's detail already.
         if blocker.detail and text != decision.detail:
-            yield causes.with_period(text)
+            yield claim.name, causes.with_period(blocker.detail)
 
 
 def _describe_skip(claim: Claim, cause: Cause, pool: Pool) -> str:

@@ -107,7 +107,7 @@ def _standstills(status: PoolStatusReport) -> Iterator[Obstacle]:
         step = NextStep(Action.INVESTIGATE, "Find out why new nodes are Drifted:", command)
         yield Obstacle("New nodes are Drifted from their creation (a drift loop).", step)
     failed = (e for e in status.failed if e.last.kind in _ROLLBACKS and not e.is_retrying)
-    if node := next(failed, None):
+    if node := next((each for each in failed if not each.last.is_abort), None):
         name = node.life.claim.name
         text = "Fix that cause, and noderotation tries again by itself. For the Events:"
         step = NextStep(Action.INVESTIGATE, text, f"kubectl describe nodeclaim {name}")

@@ -25,6 +25,8 @@ from tests.simulator.cluster.metacontroller.world import (
     pool,
 )
 
+pytestmark = pytest.mark.long
+
 
 def test_a_controller_that_is_applied_runs_and_its_answers_are_applied() -> None:
     with running(secret("abc\n"), pool(), node("n", pool="p")) as run:

@@ -191,6 +191,7 @@ def test_nobody_there() -> None:
     assert "no endpoints available for service 'hook'" in logged
 
 
+@pytest.mark.long
 def test_a_time_out() -> None:
     forever = threading.Event()
 

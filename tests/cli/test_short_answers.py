@@ -1,0 +1,57 @@
+"""``doctor`` and ``suggest --apply`` print one screen, however many NodePools the cluster has."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.cli.conftest import Run
+from tests.cli.installed import Installed, put
+from tests.cli.test_suggest_apply import APPLY, empty, ordinary
+from tests.forecast.dumps import node, pod
+from tests.support.screens import on_one_screen
+
+__all__ = ["empty"]
+POOLS = [f"team-{number}" for number in range(8)]
+
+
+@pytest.fixture
+def cluster(empty: Installed, monkeypatch: pytest.MonkeyPatch) -> Installed:
+    monkeypatch.setenv("COLUMNS", "80")
+    empty.may_patch_nodepools = True
+    for name in POOLS:
+        machine = node(f"{name}-a", "500h", of=name, life="720h", grace=None)
+        put(empty.server, ordinary(name), machine, pod(name, f"{name}-a"))
+    return empty
+
+
+def test_apply_says_on_one_screen_what_it_creates_and_that_it_works(
+    cluster: Installed, run: Run
+) -> None:
+    done = run(*APPLY, "--yes")
+    assert (done.exit_code, cluster.written()) == (0, ["suggested"])
+    words = {word.strip(".,:") for word in on_one_screen(done.output).split()}
+    assert {"suggested", "02:00-06:00", "Europe/Berlin", "720h", "passed", "--add-reserve"} <= words
+
+
+def test_apply_shows_the_old_and_the_new_value_of_each_change(cluster: Installed, run: Run) -> None:
+    run(*APPLY, "--yes")
+    done = run(*APPLY, "--yes", "--add-reserve")
+    assert cluster.written() == ["suggested", *POOLS]
+    assert "expireAfter: 720h -> 1392h" in " ".join(done.stdout.split())
+
+
+@pytest.mark.usefixtures("cluster")
+def test_a_healthy_installation_gets_one_line_from_doctor(run: Run) -> None:
+    run(*APPLY, "--yes")
+    short, whole = run("doctor"), run("doctor", "--all")
+    assert short.stdout.splitlines() == whole.stdout.splitlines()[-1:]
+    assert all(f"({name})" in whole.stdout for name in POOLS)
+
+
+def test_doctor_begins_with_a_failure_and_names_it_once(cluster: Installed, run: Run) -> None:
+    run(*APPLY, "--yes")
+    cluster.may_evict = False
+    done = run("doctor")
+    assert done.exit_code == 1
+    assert on_one_screen(done.stdout).startswith("FAILED ")
+    assert "Result: failed" in done.stdout
