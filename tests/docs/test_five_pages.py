@@ -32,7 +32,7 @@ def count_words(text: str) -> int:
 def test_the_five_pages_take_twenty_minutes() -> None:
     critical = [name for name, rule in ALERTS.items() if rule["labels"]["severity"] == "critical"]
     sections = [RUNBOOK.split(f"## {name}\n")[1].split("\n##")[0] for name in critical]
-    assert count_words(FOUR_PAGES) <= 3200
+    assert count_words(FOUR_PAGES) <= 2500
     assert count_words(FOUR_PAGES + "".join(sections)) <= 20 * WORDS_PER_MINUTE
 
 

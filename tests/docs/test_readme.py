@@ -13,12 +13,6 @@ MEASUREMENTS = PAGES[Path("docs/reference/measurements.md")]
 ORDINARY, INCIDENTS = "Ordinary clusters", "Clusters with incidents"
 
 
-def results(group: int) -> list[list[str]]:
-    """Return the rows below one bold row of the README's table, without remarks in parentheses."""
-    text = section(README, "Results").split("\n| **")[group]
-    return rows(re.sub(r" \(.*?\)", "", text) + "\n")
-
-
 def simulated(heading: str, measure: str) -> list[str]:
     """Return a figure of the twin test for stock Karpenter, tuned Karpenter and noderotation."""
     text = MEASUREMENTS.split(f"\n### {heading}\n")[1].split("\n##")[0]
@@ -28,28 +22,26 @@ def simulated(heading: str, measure: str) -> list[str]:
     return [stock, tuned, ours]
 
 
-def test_the_readme_has_a_policy_the_commands_one_table_and_the_limits() -> None:
-    assert re.findall(r"(?m)^## (.*)", README)[:4] == ["A policy", "Commands", "Results", "Limits"]
+def test_the_first_screen_says_how_to_try_install_and_test_it() -> None:
+    first_screen = "\n".join(README.splitlines()[:24])
+    for command in ("make demo", "make test", "helm install", "--apply"):
+        assert command in first_screen
+    assert re.findall(r"(?m)^## (.*)", README)[:3] == ["The policy", "Results", "Limits"]
+
+
+def test_the_table_is_short_and_was_measured() -> None:
     assert README.count("\n|---") == 1
+    shown = rows(re.sub(r" \(median\)", "", section(README, "Results")))
+    assert 0 < len(shown) <= 6
+    for clusters, label, *figures in shown:
+        heading = ORDINARY if "ordinary" in clusters else INCIDENTS
+        measure = label.removeprefix("Clusters with ").replace("`", "")
+        assert figures == simulated(heading, measure), label
 
 
-def test_the_failed_requests_were_measured() -> None:
-    measured = rows(section(MEASUREMENTS, "Failed requests"))
-    deployments = [row[-4:-1] for row in measured if row[1] == "One replica"]
-    stateful = next(row[-4:-1] for row in measured if "StatefulSet" in row[0])
-    assert [row[1:] for row in results(1)] == [*deployments, stateful]
-
-
-def test_the_consolidation_was_measured() -> None:
-    deployment, _ = rows(section(MEASUREMENTS, "Consolidation"))
-    assert [row[1:] for row in results(2)] == [deployment[1:]]
-
-
-def test_the_simulated_clusters_were_measured() -> None:
-    for heading, shown in ((ORDINARY, results(3)), (INCIDENTS, results(4))):
-        assert shown
-        for label, *figures in shown:
-            assert figures == simulated(heading, label.removeprefix("Clusters with ")), label
+def test_there_are_ten_limits() -> None:
+    *limits, index = re.findall(r"(?m)^## (.*)", PAGES[Path("docs/reference/limits.md")])
+    assert (len(limits), index) == (10, "Limits of single features")
 
 
 def test_evaluate_quotes_the_comparison_with_tuned_karpenter() -> None:
@@ -63,7 +55,6 @@ def test_evaluate_quotes_the_comparison_with_tuned_karpenter() -> None:
             "{ours} paged while nothing was down, against {tuned}.",
         ),
         (INCIDENTS, "Over an hour of outage", "outage ({ours} against {tuned})"),
-        (INCIDENTS, "An outage by day", "by day ({ours} against {tuned})"),
     ):
         _, tuned, ours = simulated(heading, measure)
         assert phrase.format(ours=ours, tuned=tuned) in text

@@ -42,7 +42,7 @@ def test_the_three_commands_install_it(page: str) -> None:
     assert build.startswith("make cli image push")
     assert install.startswith("helm install noderotation build/chart ")
     assert install.endswith(",recommended=true,metacontroller.install=true")
-    assert apply == "noderotation suggest --timezone Europe/Berlin --apply"
+    assert apply == "noderotation suggest --timezone Europe/Berlin --apply --add-reserve"
 
 
 def test_the_policy_of_the_readme_has_it() -> None:
