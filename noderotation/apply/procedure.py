@@ -79,14 +79,14 @@ def apply_suggestion(suggestion: Suggestion, access: Access, dialogue: Dialogue)
             if proposal.waits_for_git:
                 print_text("\n".join(("", *texts.git_lines(proposal))))
                 return EXIT_INCOMPLETE
-            _write(cluster, proposal, writer, asks=dialogue.asks)
+            _write(cluster, proposal, writer, dialogue)
             print_text("Waiting for noderotation and testing it, which can take two minutes.")
             for name in proposal.awaited:
                 wait_until_ready(cluster.connection, name)
                 ready.append(name)
             if proposal.managed:
                 wait_until_protected(cluster.connection, proposal.managed)
-            _make_writes(writer, proposal.later)
+            _make_writes(writer, proposal.later, dialogue)
         except _FAILURES as error:
             cause, status = _cause_and_status(error)
             lines = texts.stopped_lines(proposal, writer, ready, access.kubectl(cluster))
@@ -148,27 +148,28 @@ def _try_writes(cluster: AdminClient, edits: Sequence[Edit]) -> None:
             raise _Stop(f"The dry run for {edit.title} failed: {error}") from error
 
 
-def _write(cluster: AdminClient, proposal: Proposal, writer: Writer, *, asks: bool) -> None:
+def _write(cluster: AdminClient, proposal: Proposal, writer: Writer, dialogue: Dialogue) -> None:
     if not proposal.writes:
         print_text("\nThis command has nothing to change in the required steps.")
         return
     print_text("\n".join(texts.effect_lines(proposal)))
     what = f"{counted(len(proposal.writes), 'change')} using {printable(describe_target(cluster))}"
-    if not asks:
+    if not dialogue.asks:
         print_text(f"Applying {what}.")
     elif not click.confirm(f"Apply {what}?"):
         raise _Stop("You did not confirm the changes")
     require_unchanged(cluster, proposal.suggestion.cluster.inputs)
-    _make_writes(writer, [edit for edit in proposal.writes if edit not in proposal.later])
+    _make_writes(writer, [edit for edit in proposal.writes if edit not in proposal.later], dialogue)
 
 
-def _make_writes(writer: Writer, edits: Sequence[Edit]) -> None:
+def _make_writes(writer: Writer, edits: Sequence[Edit], dialogue: Dialogue) -> None:
     for edit in edits:
         try:
             writer.write(edit)
         except ClusterError as error:
             raise _Stop(f"Writing {edit.title} failed: {error}") from error
-        print_text(f"{edit.title} {'created' if edit.before is None else 'changed'}")
+        if dialogue.everything:
+            print_text(f"{edit.title} {'created' if edit.before is None else 'changed'}")
 
 
 def _verify(
@@ -211,8 +212,7 @@ def _offer_reserve(
     if not own:
         return
     edits = [each.edit for each in own]
-    pools = named_pools(edit.name for edit in edits)
-    what = f"the expireAfter of {pools} using {printable(describe_target(cluster))}"
+    what = f"expireAfter using {printable(describe_target(cluster))}"
     if not dialogue.asks:
         print_text(f"Lengthening {what}.")
     elif not click.confirm(f"Lengthen {what}?", default=False):
@@ -223,7 +223,7 @@ def _offer_reserve(
     managed = {each.edit.name: each.policy for each in own if each.is_managed}
     wait_until_protected(cluster.connection, managed)
     _try_writes(cluster, edits)
-    _make_writes(writer, edits)
+    _make_writes(writer, edits, dialogue)
 
 
 def _finish(
@@ -253,9 +253,7 @@ def _finish(
     if not proposal.for_git:
         _print_optional_steps(proposal.suggestion, offered, possible, kubectl, dialogue)
     if not offered and any(not each.edit.manager for each in possible):
-        print_text(
-            "Optional: --add-reserve gives blocked nodes time for your fix. --yes alone does not."
-        )
+        print_text("Optional: add --add-reserve to give blocked nodes time for your fix.")
     return _conclude(proposal, offered, status)
 
 
@@ -282,7 +280,7 @@ def _conclude(proposal: Proposal, offered: Sequence[Reserve], status: int) -> in
     if managed := [each.edit.name for each in offered if each.edit.manager]:
         left.append(f"Left for you to change in Git: the expireAfter of {named_pools(managed)}.")
     if proposal.suggestion.is_bad:
-        left.append("The policies do not solve everything. The first lines above say what remains.")
+        left.append("The policies do not solve everything. `noderotation plan` says what remains.")
     if status == EXIT_INCOMPLETE:
         left.append(
             "Some checks could not be made. Run `noderotation doctor` again as they describe."

@@ -112,32 +112,25 @@ def require_policies_in_place(connection: Connection, reserves: Sequence[Reserve
 
 def consequence_lines(reserves: Sequence[Reserve]) -> Iterator[str]:
     """Yield what the user must know before lengthening ``expireAfter``."""
-    pools_by_length = defaultdict(list)
-    for each in reserves:
-        pools_by_length[each.length].append(each.edit.name)
-    for length, pools in pools_by_length.items():
-        yield (
-            f"With this reserve, a blocked node of {named_pools(pools)} waits for your fix instead of"
-            f" expiring. It can then outlive maxAge by {format_human_duration(length)}."
-        )
-    yield (
-        "The change marks all existing nodes as Drifted. Karpenter's drift is blocked and the policy is"
-        " Ready, so noderotation replaces them in the windows. Until then, a node keeps its old"
-        " expireAfter."
+    longest = format_human_duration(max(each.length for each in reserves))
+    effect = (
+        f"A blocked node can then outlive maxAge by up to {longest}. The change drifts all nodes, which"
+        " noderotation replaces in the windows."
     )
     deadlines = [each.policy.drift_deadline for each in reserves if each.policy.drift_deadline]
     if deadlines:
-        yield (
-            f"A node that is still blocked after drift.deadline ({format_human_duration(min(deadlines))})"
+        effect += (
+            f" One that is still blocked after {format_human_duration(min(deadlines))} (drift.deadline)"
             " can be drained by force."
         )
-    advice = "If no node may ever exceed today's expireAfter, do not make this change."
+    yield effect
+    instead = "do not make this change"
     lower = {each.lower_max_age for each in reserves}
     if len(lower) == 1 and (only := lower.pop()):
-        advice += f" Run this command with --max-age {format_manifest_duration(only)} instead."
+        instead = f"use --max-age {format_manifest_duration(only)} instead"
     elif any(lower):
-        advice += " Run this command with a lower --max-age instead."
-    yield advice
+        instead = "use a lower --max-age instead"
+    yield f"If no node may ever exceed today's expireAfter, {instead}."
 
 
 def unchanged_lines(proposal: Proposal, reserves: Sequence[Reserve]) -> Iterator[str]:

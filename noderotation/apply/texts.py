@@ -18,9 +18,10 @@ from noderotation.apply.writer import Writer
 from noderotation.forecast.ownership import manager_of
 from noderotation.forecast.recommended import RECOMMENDED_POLICY
 from noderotation.forecast.suggest.drafts import Draft
+from noderotation.forecast.suggest.selectors import POLICY_LABEL
 from noderotation.forecast.suggest.steps import steps_of
 from noderotation.forecast.suggest.suggestion import Suggestion
-from noderotation.forecast.wording import local, named_pools
+from noderotation.forecast.wording import counted, local, named_pools
 from noderotation.output.compact_yaml import yaml_line
 from noderotation.output.suggest.manifest import changed_settings
 from noderotation.output.words import windows_of, zone_of
@@ -48,42 +49,58 @@ def change_lines(edits: Iterable[Edit]) -> Iterator[str]:
         yield from diff
 
 
-def change_sentences(suggestion: Suggestion, edits: Iterable[Edit]) -> Iterator[str]:
-    """Yield a sentence for each edit. NodePools with the same change share one."""
-    drafts = {draft.policy.name: draft for draft in suggestion.drafts}
+def change_sentences(suggestion: Suggestion, edits: Sequence[Edit]) -> Iterator[str]:
+    """Yield a sentence for each edit. Objects with the same kind of change share one."""
+    labelled = [edit for edit in edits if _only_selects_a_policy(edit)]
+    if labelled:
+        pools = named_pools((edit.name for edit in labelled), len(labelled))
+        yield f"Give {pools} the label {POLICY_LABEL}."
     alike = defaultdict(list)
-    for edit in edits:
+    for edit in (edit for edit in edits if edit.before is not None and edit not in labelled):
         alike[edit.is_policy and edit.name, edit.summary()].append(edit)
     for (_, summary), (first, *others) in alike.items():
-        if first.before is None:
-            yield f"Create {first.title} {_describe_policy(drafts[first.name])}."
-        elif others:
-            pools = [edit.name for edit in (first, *others)]
-            yield f"Change {named_pools(pools, len(pools))}: {summary}."
-        else:
-            yield f"Change {first.title}: {summary}."
+        subject = first.title
+        if others:
+            subject = named_pools([edit.name for edit in (first, *others)], len(others) + 1)
+        yield f"Change {subject}: {summary}."
+    created = {edit.name for edit in edits if edit.before is None}
+    yield from _describe_new([each for each in suggestion.drafts if each.policy.name in created])
+
+
+def _only_selects_a_policy(edit: Edit) -> bool:
+    value = edit.patch.get("metadata", {}).get("labels", {}).get(POLICY_LABEL)
+    return bool(value) and edit.patch == {"metadata": {"labels": {POLICY_LABEL: value}}}
+
+
+def _describe_new(drafts: Sequence[Draft]) -> Iterator[str]:
+    drafts_by_hours = defaultdict(list)
+    for draft in drafts:
+        drafts_by_hours["; ".join(windows_of(draft.policy))].append(draft)
+    for hours, alike in drafts_by_hours.items():
+        subject = f"{len(alike)} RotationPolicies" if alike[1:] else "a RotationPolicy"
+        yield f"Create {subject}, {hours}:"
+        yield from (f"  {_describe_policy(draft)}" for draft in alike)
 
 
 def _describe_policy(draft: Draft) -> str:
+    """Return the policy's name, its NodePools, and how it differs from the recommended settings."""
     policy = draft.policy
-    pools = named_pools(draft.names, 3)
+    pools = counted(len(draft.names), "NodePool") if draft.names[3:] else named_pools(draft.names)
     if not specificity(policy.selector):
-        pools += ", and future ones"
+        pools += " and future ones"
     settings = changed_settings(policy, RECOMMENDED_POLICY)
-    own = ", ".join(f"{name}: {yaml_line(value)}" for name, value in settings.items())
-    hours = "; ".join(windows_of(policy))
-    return f"for {pools}: {hours}, with the recommended settings{own and f' and {own}'}"
+    own = "".join(f", {name}: {yaml_line(value)}" for name, value in settings.items())
+    return f"{policy.name} for {pools}{own}"
 
 
 def effect_lines(proposal: Proposal) -> Iterator[str]:
     """Yield what the changes are for, and when they take effect."""
     suggestion = proposal.suggestion
     if proposal.managed and any(edit.is_policy for edit in proposal.writes):
-        yield (
-            "noderotation then blocks Karpenter's drift, and pauses its consolidation around the windows."
-        )
+        effect = "noderotation then blocks Karpenter's drift, and pauses consolidation around the windows."
         if not any("disruption" in edit.patch.get("spec", {}) for edit in proposal.for_git):
-            yield "If you keep the NodePools in files, leave budgets out of them."
+            effect += " If you keep the NodePools in files, leave budgets out of them."
+        yield effect
     if any("disruption" in edit.patch.get("spec", {}) for edit in proposal.later):
         yield "The budgets that you added for noderotation are removed once its own are in place."
     if not suggestion.request.may_manage_budgets:

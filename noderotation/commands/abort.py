@@ -6,7 +6,9 @@ then rolls the rotation back as if it had timed out, and removes the annotation 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
+from datetime import UTC, datetime
 
 import click
 
@@ -48,10 +50,16 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
         if claim is not None:
             claim = claim_name_of(cluster, claim)
         claims = _request_abort(cluster, pool, claim)
-        policy = _policy_of(cluster, pool)
+        stored, policy = _pool_and_policy(cluster, pool)
     lines = [_describe_abort(pool, each) for each in claims]
     returning = [each.name for each in claims if _is_going_back(each)]
-    lines.append(_describe_next_start(pool, policy, is_return=len(returning) == len(claims)))
+    if stored is not None and stored.is_frozen(datetime.now(UTC)):
+        lines.append("The NodePool is paused, so no other rotation starts until that pause ends.")
+    else:
+        lines.append(
+            f"The next rotation can start {_next_start(claims, policy)}. To prevent that, run"
+            f" `noderotation pause {pool} --for 2h`."
+        )
     result: dict[str, object] = {"nodePool": pool, "nodeClaim": claims[0].name}
     if len(claims) > 1:
         result["nodeClaims"] = [each.name for each in claims]
@@ -60,27 +68,27 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
     print_result(output, result, "\n".join(lines))
 
 
-def _policy_of(cluster: AdminClient, name: str) -> Policy | None:
-    # The policy only improves the answer, and an abort needs no permission to read it.
+def _pool_and_policy(cluster: AdminClient, name: str) -> tuple[Pool | None, Policy | None]:
+    # They only improve the answer, and an abort needs no permission to read the policy.
+    pool = policy = None
     with suppress(ClusterError):
         pool = parse_named(parse_nodepool, "NodePool", cluster.read_nodepool(name))
         policies = tuple(map(parse_policy, cluster.list_policies()))
-        return resolve_governance(policies, pool.labels).policy
-    return None
+        policy = resolve_governance(policies, pool.labels).policy
+    return pool, policy
 
 
-def _describe_next_start(pool: str, policy: Policy | None, *, is_return: bool) -> str:
+def _next_start(claims: Sequence[Claim], policy: Policy | None) -> str:
     """Return when noderotation goes on to the next node, because an abort is easily taken for a pause."""
-    if is_return:
-        when = "as soon as the Pods are back"
-    elif policy is None:
-        when = "after the policy's surge.failurePause"
-    else:
+    if all(map(_is_going_back, claims)):
+        return "as soon as the Pods are back"
+    when = "after the policy's surge.failurePause"
+    if policy is not None:
         when = f"{format_human_duration(failure_pause(policy))} after the rollback"
-    return (
-        f"The next rotation can start {when}. To prevent that, run"
-        f" `noderotation pause {pool} --for 2h`."
-    )
+    # If a moved Pod fails, the abort ends as a return, which does not pause the NodePool.
+    if any(each.move is not None for each in claims):
+        when += ", or at once if a failed Pod goes back"
+    return when
 
 
 def _is_going_back(claim: Claim) -> bool:

@@ -47,7 +47,7 @@ def command(*, source: Source, strict: bool, everything: bool, output: str) -> N
     advice = consolidation_advice(inputs, now)
     text = as_text(check_report, advice, has_nodes=bool(inputs.claims))
     if not everything and not Screen().holds(text):
-        text = as_short_text(check_report, advice)
+        text = as_short_text(check_report, advice, has_nodes=bool(inputs.claims))
     print_result(output, as_json(check_report, advice), text)
     if check_report.is_fatal or (strict and not check_report.is_clean):
         raise click.exceptions.Exit(1)

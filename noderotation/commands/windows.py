@@ -6,6 +6,7 @@ windows.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -29,8 +30,8 @@ from noderotation.flags.values import duration_flag
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
-from noderotation.output.layout import Screen
-from noderotation.output.one_screen import Part, one_screen
+from noderotation.output.layout import SCREEN_HEIGHT, Screen
+from noderotation.output.one_screen import SEE_ALL, Part, one_screen, paragraph
 
 _DEFAULT_LOOKAHEAD: Final = timedelta(days=30)
 _SECOND: Final = timedelta(seconds=1)
@@ -60,16 +61,36 @@ def command(*, source: Source, ahead: timedelta | None, everything: bool, output
         if note.topic in {"wrong kind", "overlay"}:
             print_note(note.text)
     valid = [policy for policy in policies if isinstance(policy, Policy)]
-    text = "\n".join(one_screen([_policy_parts(each, now, ahead) for each in valid], screen))
+    broken = [policy for policy in policies if isinstance(policy, InvalidPolicy)]
+    errors = _error_lines(broken, screen)
+    shown = sorted(valid, key=lambda policy: _is_ordinary(policy, now))
+    hint = f"Add --all to see all windows of the {len(valid)} policies." if valid[1:] else SEE_ALL
+    topics = [_policy_parts(each, now, ahead) for each in shown]
+    text = "\n".join(one_screen(topics, screen, hint, SCREEN_HEIGHT - len(errors)))
     if not policies:
         text = "The cluster has no RotationPolicy."
     print_result(output, {"policies": [_as_json(policy, now, ahead) for policy in valid]}, text)
-    broken = [policy for policy in policies if isinstance(policy, InvalidPolicy)]
-    for policy in broken:
-        for problem in policy.problems:
-            print_text(f"Policy {policy.name} is invalid: {problem.message}", err=True)
     if broken:
+        print_text("\n".join(errors), err=True)
         raise click.exceptions.Exit(1)
+
+
+def _error_lines(broken: Sequence[InvalidPolicy], screen: Screen) -> list[str]:
+    parts = [
+        paragraph(1, f"Policy {policy.name} is invalid: {problem.message}", screen)
+        for policy in broken
+        for problem in policy.problems
+    ]
+    parts[:1] = (first._replace(is_required=True) for first in parts[:1])
+    hint = "Run `noderotation check --all` to see the other errors."
+    return one_screen([parts], screen, hint, SCREEN_HEIGHT // 2)
+
+
+def _is_ordinary(policy: Policy, now: datetime) -> bool:
+    """Return whether the policy only waits for its next window, so that it can come last."""
+    if policy.suspend or policy.dry_run:
+        return False
+    return open_occurrence(policy.windows, now) is None
 
 
 def _as_json(policy: Policy, now: datetime, ahead: timedelta) -> dict[str, object]:

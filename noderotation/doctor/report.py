@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -70,13 +71,14 @@ def _problems_text(results: Sequence[Result], summary: str) -> str:
     return "\n".join(one_screen([parts, [Part(0, [[summary]])]], screen, hint))
 
 
-def _gist(result: Result) -> str:
+def _gist(result: Result) -> tuple[str, str]:
     """Return what tells a result from those of the same check in other NodePools."""
-    return (
-        result.outcome.fix.replace(result.nodepool, "")
-        if result.nodepool
-        else result.outcome.message
-    )
+    outcome = result.outcome
+    if not result.nodepool:
+        return outcome.message, outcome.refusal
+    # The names of a NodePool's NodeClaims and Pods contain its own name.
+    own_names = re.compile(rf"(?<![a-z0-9]){re.escape(result.nodepool)}(?![a-z0-9])[a-z0-9-]*")
+    return own_names.sub("", outcome.fix), own_names.sub("", outcome.refusal)
 
 
 def _wrapped(first: Result, others: Sequence[Result], screen: Screen) -> Iterator[str]:

@@ -25,6 +25,9 @@ from noderotation.wrapping import fit_lines, terminal_width
 _CLOCK_CHANGES: Final = 4
 """The most windows in a year whose length changes in the same way because of daylight saving time."""
 _SEVERITY_LABELS: Final = {"fatal": "FATAL  ", "warning": "warning"}
+_BLOCKED_NODES: Final = (
+    "This check does not look for blocked nodes. To find them, run `noderotation plan`."
+)
 _TOO_FEW_WINDOWS: Final = frozenset({Code.A_NON_POSITIVE, Code.OVERRIDE_G_BELOW_ONE})
 """The fatal findings that mean that a node is not guaranteed its maintenance windows."""
 _NODES_AT_RISK: Final = frozenset(
@@ -100,15 +103,13 @@ def as_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) -> str
     )
     blocks += [[f"note: {note}" for note in report.notes], advice_lines(advice)]
     if has_nodes and report.figures:
-        blocks.append(
-            ["This check does not look for blocked nodes. To find them, run `noderotation plan`."]
-        )
+        blocks.append([_BLOCKED_NODES])
     if sum(1 for block in blocks for _ in fit_lines(block, terminal_width())) >= SCREEN_HEIGHT:
         blocks.sort(key=lambda block: any(line.startswith("  FATAL") for line in block))
     return "\n".join([*(line for block in blocks for line in block), _summary_line(report)])
 
 
-def as_short_text(report: Report, advice: Sequence[Advice]) -> str:
+def as_short_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) -> str:
     """Return the report on one screen: the problems, the worst first, and then the verdict on the windows."""
     screen = Screen()
     problems: list[Part] = []
@@ -127,6 +128,8 @@ def as_short_text(report: Report, advice: Sequence[Advice]) -> str:
     others = [f"{named_pools(pools, 3)}: {text}" for text, pools in pools_by_verdict.items()]
     if advice:
         others.append(_short_advice(report, advice))
+    if has_nodes and report.figures:
+        others.append(_BLOCKED_NODES)
     # A dump has many kinds that this command does not need.
     others += (f"note: {note}" for note in report.notes if note.topic != "ignored objects")
     schedules = (f"{named_pools(pools, 3)}: {text}" for text, pools in pools_by_schedule.items())

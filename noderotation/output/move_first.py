@@ -81,11 +81,11 @@ def status_lines(status: PoolStatusReport) -> Iterator[str]:
     returned = [each for each in status.safety.returned if each.claim.name not in returning]
     returned.sort(key=lambda each: each.last.at, reverse=True)
     # The earlier returns come last, because they usually have the same cause.
+    if returned:
+        yield f"After your fix, `noderotation resume {status.pool}` skips the wait."
     yield from (each.description for each in returned[:1])
     if status.safety.pool_wait is not None:
         yield status.safety.pool_wait.description
-    if returned:
-        yield f"After your fix, `noderotation resume {status.pool}` skips the wait."
     yield from (each.description for each in returned[1:])
 
 

@@ -66,6 +66,9 @@ def _describe_reason(pool: PoolStatusReport) -> Iterator[str]:
     # The sentence about a canary says that the other rotations wait.
     if pool.reason is Reason.AWAITING_CANARY and pool.rotations:
         return
+    # The opening has the pause, of which a rollback's detail only repeats the reason's name.
+    if pool.detail == Reason.FROZEN:
+        return
     if pool.detail and traits.detail is Detail.NAME:
         cause = causes.as_sentence(f"{traits.meaning}: {pool.detail}")
         yield f"{cause} {causes.advice(pool.reason)}"

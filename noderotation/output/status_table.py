@@ -85,6 +85,7 @@ def attention_order(status: PoolStatusReport) -> tuple[bool, ...]:
         present.titles(Condition.DOWN),
         present.step.needs_a_person,
         not present.is_quiet,
+        status.policy is None,
         status.rotations,
         status.left,
     )
@@ -95,6 +96,9 @@ def _state(status: PoolStatusReport) -> str:
     reason = status.reason
     if reason in _STOPS:
         return _STOPS[reason]
+    # The reason of a rotation in progress can name its own step instead.
+    if status.is_paused:
+        return _STOPS[Reason.FROZEN]
     if status.rotations:
         return _activity(status.rotations)
     if reason in _WAITS:

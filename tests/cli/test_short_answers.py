@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
+from noderotation.doctor.report import print_report
+from noderotation.doctor.results import Outcome, Result, Status
+from noderotation.forecast.suggest.selectors import POLICY_LABEL
 from tests.cli.conftest import Run
 from tests.cli.installed import Installed, put
+from tests.cli.test_doctor import POLICIES
 from tests.cli.test_suggest_apply import APPLY, empty, ordinary
-from tests.forecast.dumps import node, pod
+from tests.forecast.dumps import node, pod, pool
 from tests.support.screens import on_one_screen
 
 __all__ = ["empty"]
@@ -55,3 +61,44 @@ def test_doctor_begins_with_a_failure_and_names_it_once(cluster: Installed, run:
     assert done.exit_code == 1
     assert on_one_screen(done.stdout).startswith("FAILED ")
     assert "Result: failed" in done.stdout
+
+
+def test_the_command_of_the_readme_fits_one_screen(cluster: Installed, run: Run) -> None:
+    done = run(*APPLY, "--yes", "--add-reserve")
+    assert cluster.written() == ["suggested", *POOLS]
+    # The recommended set-up has the graceful drain, which this cluster lacks. The context is on stderr.
+    on_one_screen(re.sub(r"The graceful drain .*\n.*\n", "", done.stdout))
+
+
+def test_several_policies_fit_one_screen(
+    empty: Installed, run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    empty.may_patch_nodepools = True
+    for name, life in zip(POOLS, ("720h", "336h", "480h"), strict=False):
+        machine = node(f"{name}-a", "100h", of=name, life=life)
+        put(empty.server, pool(name, life=life), machine, pod(name, f"{name}-a"))
+    said = on_one_screen(run(*APPLY, "--yes").stdout)
+    policies = empty.stored(POLICIES)
+    assert len(policies) == 3
+    assert all(name in said for name in (*policies, "336h", "480h", POLICY_LABEL))
+
+
+def test_doctor_merges_only_the_same_refusals(capsys: pytest.CaptureFixture[str]) -> None:
+    refusals = {
+        "a": "kyverno denied a-x1",
+        "empty": "kyverno denied empty-x2",
+        "db": "gatekeeper denied",
+    }
+    results = (
+        Result(
+            "node-patch",
+            Outcome(Status.FAILED, "Refused.", fix=f"Ask about {name}.", refusal=text),
+            name,
+        )
+        for name, text in refusals.items()
+    )
+    print_report(results, "text")
+    said = capsys.readouterr().out
+    assert re.findall(r"FAILED node-patch \((\w+)\)", said) == ["a", "db"]
+    assert "NodePool empty" in said

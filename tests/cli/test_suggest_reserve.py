@@ -90,7 +90,7 @@ def test_the_flag_adds_four_weeks_after_the_budgets_and_the_policy(
     )
     assert DRIFT_BUDGET in cluster.budgets()
     offer = flat(done.stdout.partition("Result: passed")[2])
-    for fact in ("outlive maxAge by 28d", "as Drifted", "drift.deadline (5d)", "--max-age 552h"):
+    for fact in ("up to 28d", "drifts all nodes", "5d (drift.deadline)", "--max-age 552h"):
         assert fact in offer
     assert "Optional: Lengthen" not in offer
     assert json.loads(run("check", "-o", "json").stdout)["findings"] == []
@@ -111,7 +111,7 @@ def test_a_terminal_gets_a_separate_question_whose_default_is_no(
     asked = type_answers(monkeypatch, typed)
     done = run(*APPLY)
     assert (done.exit_code, asked, life(cluster)) == (0, ["Apply", "Lengthen"], expected)
-    assert "outlive maxAge by 28d" in flat(done.stdout.partition("[y/N]")[0])
+    assert "up to 28d" in flat(done.stdout.partition("[y/N]")[0])
 
 
 def test_a_later_run_asks_only_about_the_reserve(
@@ -253,7 +253,7 @@ def test_auto_mode_gets_one_week_if_that_fits(empty: Installed, run: Run) -> Non
     put(empty.server, auto_mode("240h"))
     done = run(*WITH_RESERVE)
     assert life(empty) == "408h"
-    assert "outlive maxAge by 7d" in flat(done.stdout)
+    assert "up to 7d" in flat(done.stdout)
 
 
 @pytest.mark.parametrize("seed", sized([0, 1, 3], soak=list(range(100))))

@@ -222,3 +222,29 @@ def test_check_refuses_a_name_that_the_api_server_would_refuse(name: str) -> Non
         done = run("check -o json", *objects)
         fields = [each["field"] for each in json.loads(done.stdout)["findings"]]
         assert (done.exit_code, "metadata.name" in fields) == (1, True)
+
+
+def test_status_lists_a_nodepool_without_a_policy_before_the_quiet_ones() -> None:
+    names = [f"team-{number}" for number in range(30)]
+    selective = changed(RECOMMENDED, spec={"nodePoolSelector": {"matchLabels": {"rotate": "yes"}}})
+    pools = (
+        changed(pool(name, life="720h"), metadata={"labels": {"rotate": "yes"}}) for name in names
+    )
+    nodes = (node(f"{name}-a", "5h", of=name, life="720h") for name in (*names, "zoo"))
+    text = run("status", selective, *pools, pool("zoo", life="720h"), *nodes).stdout
+    assert "zoo No policy" in on_one_screen(text)
+
+
+def test_windows_begins_with_the_policy_that_is_suspended() -> None:
+    policies = [changed(policy(), metadata={"name": f"p{number:02}"}) for number in range(12)]
+    policies[-1] = changed(policies[-1], spec={"suspend": True})
+    said = on_one_screen(run("windows", *policies).stdout)
+    assert said.startswith("policy p11:")
+    assert "12 policies" in said
+
+
+def test_windows_shows_one_screen_of_many_invalid_policies() -> None:
+    policies = (changed(policy(strategy="Up"), metadata={"name": f"p{n}"}) for n in range(30))
+    done = run("windows", *policies)
+    assert done.exit_code == 1
+    assert "check --all" in on_one_screen(done.output)

@@ -61,7 +61,7 @@ def test_a_rotation_that_moves_the_pods_has_that_mode() -> None:
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("command", "outcome", "cause"),
-    [("abort", "Failed", "abort"), ("pause", "Cancelled", "freeze")],
+    [("abort", "Failed", "abort"), ("pause", "Cancelled", "paused")],
 )
 def test_a_move_that_is_stopped_is_recorded_with_its_cause(
     command: str, outcome: str, cause: str
@@ -101,7 +101,7 @@ def test_a_return_outlasts_a_crash_and_the_commands_show_its_cause(tmp_path: Pat
         arguments = [*words, str(dump), f"--at={stage.now().isoformat()}"]
         return " ".join(CliRunner().invoke(group, arguments, catch_exceptions=False).stdout.split())
 
-    assert f"1 returned move: {outage}. The new Pod of Deployment" in printed("history")
+    assert f"1 return: {outage}." in printed("history")
     assert ", went back " in printed("history", "--node", claim)
     assert f"Failed attempt: {outage}. The new Pod of" in printed("report", "--max-age=2m")
 

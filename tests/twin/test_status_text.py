@@ -89,7 +89,9 @@ def test_while_a_canarys_pod_fails_the_next_thing_is_the_return(
     returned = datetime.fromisoformat(after.fields["returns"][0]["returnedAt"])
     for reading in during:
         on_one_screen(reading.text)
-        assert row_of(reading.text, POOL)["NEXT"].startswith(("return in", "Ready or back in"))
+        assert row_of(reading.text, POOL)["NEXT"].startswith(
+            ("return in", "Ready or return within")
+        )
         assert abs(reading.next_time - returned) <= MINUTE
     on_one_screen(after.text)
 
@@ -145,3 +147,25 @@ def test_after_a_cancelled_pause_nothing_says_that_rotations_are_paused() -> Non
     said = on_one_screen(cancelled.text)
     assert cancelled.fields["rotations"][0]["move"]["stopReason"] == "Frozen"
     assert [word for word in ("pauses", "paused") if word in said] == []
+
+
+def test_an_abort_promises_no_pause_if_a_pod_goes_back() -> None:
+    reader = Reader()
+    fault = app(crash_on_the_new_image, 20 * HOUR)
+    abort = reader.runs(4 * MINUTE, "abort", POOL)
+    looks = reader.reads(7 * MINUTE)
+    play(recommended(*WORKLOADS, fault, abort, *looks, until=WINDOW + 8 * MINUTE))
+    (answer,) = reader.answers
+    (reading,) = reader.readings
+    assert reading.fields["returns"]
+    assert "at once if" in on_one_screen(answer)
+
+
+def test_a_pause_is_the_state_until_the_surge_is_rolled_back() -> None:
+    reader = Reader()
+    pause = app(set_pause, WINDOW + 10 * SECOND, until=WINDOW + 2 * HOUR)
+    looks = reader.reads(30 * SECOND, 3 * MINUTE, 19 * MINUTE)
+    play(recommended(*WORKLOADS, NEW_IMAGE, pause, *looks, until=WINDOW + 20 * MINUTE))
+    for reading in reader.readings:
+        on_one_screen(reading.text)
+        assert row_of(reading.text, POOL)["STATE"] == "Paused"

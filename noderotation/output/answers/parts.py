@@ -101,7 +101,7 @@ def drift_headline(report: Report) -> str:
     text = drift_outlook.headline(report.drift)
     affected = (claim for node in report.plan.failed for claim in node.affected)
     if text and any(claim.drifted for claim in affected):
-        return f"{text} That assumes that no attempt fails again."
+        return f"{text} That assumes that the next attempts succeed."
     lives = (life for each in report.drift for life in each.lives)
     if report.plan.assumed.job_time is None and any(life.counts_on_job for life in lives):
         return f"{text} That assumes that their Jobs finish. If not, see --job-time 1000d."

@@ -318,7 +318,7 @@ def return_risks(fleet: Fleet, lives: Iterable[SimulatedNode]) -> Iterator[PodRi
             continue
         if budget := budget_against_a_return(fleet, pod):
             detail = (
-                f"has no way back unless PodDisruptionBudget {budget.name} sets"
+                f"cannot go back after a failed move, unless PodDisruptionBudget {budget.name} sets"
                 " unhealthyPodEvictionPolicy: AlwaysAllow"
             )
             yield PodRisk(PDB_BLOCKS_RETURN, pod, claim, detail)

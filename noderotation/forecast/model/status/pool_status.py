@@ -89,6 +89,7 @@ class PoolStatusReport:
 
     pool: str
     policy: Policy | None
+    is_paused: bool
     window_open: bool
     rotations: Sequence[RotationProgress]
     reason: Reason
@@ -191,6 +192,7 @@ def pool_status_of(
     return PoolStatusReport(
         pool=pool.name,
         policy=policy,
+        is_paused=pool.is_frozen(now),
         window_open=policy is not None and open_occurrence(policy.windows, now) is not None,
         rotations=rotations,
         reason=decision.reason,

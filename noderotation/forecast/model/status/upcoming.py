@@ -54,7 +54,7 @@ def upcoming_in_move(
             return Upcoming(RETURN, now if rotation.is_aborted else entry.at)
         # The forecast lets a starting Pod become Ready at once, however long it has already taken.
         if late := patience_ends(fleet, policy, rotation.claim, now):
-            return Upcoming("Ready or back", late)
+            return Upcoming("Ready or return", late, is_limit=True)
     if attempt is None:
         return None
     if attempt.deleted is not None:
