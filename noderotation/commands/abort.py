@@ -60,6 +60,7 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
             f"The next rotation can start {_next_start(claims, policy)}. To prevent that, run"
             f" `noderotation pause {pool} --for 2h`."
         )
+    lines.append(f"`noderotation status {pool}` shows when an aborted node is tried again.")
     result: dict[str, object] = {"nodePool": pool, "nodeClaim": claims[0].name}
     if len(claims) > 1:
         result["nodeClaims"] = [each.name for each in claims]

@@ -205,7 +205,7 @@ def _late_nodes(report: Report) -> Iterator[Harm]:
 def _no_way_back(report: Report) -> Iterator[Harm]:
     """Yield the Pods that would stay down after a failed move, which is worse than their planned restart."""
     if risks := [risk for risk in report.risks if risk.code == pod_risks.PDB_BLOCKS_RETURN]:
-        message = f"If its move fails, Pod {risks[0].pod.key} {risks[0].detail}."
+        message = f"Pod {risks[0].pod.key} {risks[0].detail}."
         yield Harm(risks[0].code, message + _more(len(risks), "Pod"))
 
 

@@ -31,7 +31,7 @@ def _world(server: StandIn) -> None:
 def test_a_surge_is_aborted(server: StandIn, run: Run) -> None:
     done = run("abort", "api")
     assert (done.exit_code, after_context(done.stderr)) == (0, "")
-    outcome, outlook = done.stdout.splitlines()
+    outcome, outlook, _ = done.stdout.splitlines()
     assert ("NodeClaim api-1" in outcome, outcome.endswith("rolled back.")) == (True, True)
     assert ("surge.failurePause" in outlook, "noderotation pause api" in outlook) == (True, True)
     assert annotations_of(server, POOL) == {**ANCHOR, **ours(abort="api-1")}

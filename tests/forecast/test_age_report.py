@@ -61,7 +61,7 @@ def test_a_clean_history_gets_a_plain_answer_without_caveats() -> None:
         "1 of 1 rotation started inside a maintenance window (100 %).",
         "Nodes that were deleted without a rotation: 1 interrupted.",
         "",
-        "Add --all to list all 3 nodes.",
+        "Add --all to list the 3 nodes.",
     ]
 
 

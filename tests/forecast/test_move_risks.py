@@ -38,7 +38,7 @@ def test_the_pdb_that_would_refuse_a_return_is_named(flags: str, left: str) -> N
     world = (MOVE_FIRST, pool(), node("a", left), *PROVEN, *pods("web", "a", 1))
     command = f"plan --for 3d {flags}"
     text = prose(command, *world, chart_pdb(1))
-    assert "has no way back unless PodDisruptionBudget from-the-chart" in text
+    assert "unless PodDisruptionBudget from-the-chart" in text
     assert "unhealthyPodEvictionPolicy: AlwaysAllow" in text
     assert run(command, *world, chart_pdb(1)).exit_code == run(command, *world).exit_code
 

@@ -334,7 +334,7 @@ def test_a_narrow_terminal_gets_a_shorter_summary(monkeypatch: pytest.MonkeyPatc
     said = summary.replace("\n#  ", "")
     assert "# With these policies and the required steps, 1 node will expire" in said
     for part in (
-        "Apply the policies",
+        "apply them",
         "Nodes replaced 310 -> ",
         "evictions",
         "node-hours",

@@ -46,7 +46,7 @@ def steps_of(
         steps.append(install)
     if applies:
         command = f"kubectl apply -f {POLICY_FILE}"
-        message = "Apply the policies"
+        message = f"Save the policies as {POLICY_FILE}, and apply them"
         if manages:
             message += '. Stop here if `noderotation status` says "not protected"'
         steps.append(Step("applyPolicies", message, (command,)))

@@ -53,8 +53,9 @@ def explained_table(
         for (heading, lines), count in zip(groups, shown, strict=True)
         for line in (heading + lines[:count] if count else ())
     ]
-    # An explanation of all rows goes above the header.
-    body.insert(len(groups[0][0]) if len(groups) == 1 else 0, title)
+    # Above an explanation, the header would be far from its first row.
+    first = next((top for (top, _), count in zip(groups, shown, strict=True) if count), ())
+    body.insert(len(first), title)
     return body, sum(shown)
 
 

@@ -96,7 +96,7 @@ def _other_lines(report: AgeReport, screen: Screen, room: int | None) -> list[st
         else []
     )
     if room is not None and len(rows) < len(report.rows):
-        lines.append(f"Add --all to list all {counted(len(report.rows), 'node')}.")
+        lines.append(f"Add --all to list the {counted(len(report.rows), 'node')}.")
     return [
         "",
         *(["Other nodes:" if report.images else "Within the limit:"] if report.findings else []),
