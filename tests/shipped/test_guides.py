@@ -134,7 +134,7 @@ def test_the_production_guide(reader: Reader) -> None:
     assert reader.run_steps(summary, "Required") == 0, "the hook server keeps the budgets"
     reader.follow(PRODUCTION, "3. Do a dry run", warns_of=("protection",))
     assert reader.user.run("kubectl get rotpol -o jsonpath={..spec.dryRun}") == "true"
-    assert "OutsideWindow" in reader.follow(PRODUCTION, "4. Enable one NodePool")
+    assert "Between windows" in reader.follow(PRODUCTION, "4. Enable one NodePool")
     assert reader.run_steps(summary, "Optional") == 0, "nodes that never expire need no reserve"
     reader.await_protection()
     reader.pools[0].amend_template(terminationGracePeriod="3h")
