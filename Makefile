@@ -14,6 +14,8 @@ SOURCES := $(shell find hooks noderotation -not -name '__pycache__' -not -name '
 WALKS := %/test_transitions.py %/test_promises.py %/test_crash_points.py %/drain/test_priorities.py
 CALLS := tests/test_fixtures.py::test_a_call
 OF_ROTATION := $(sort $(filter-out $(WALKS),$(shell find tests/budgets tests/rotation tests/sync -name 'test_*.py')))
+# Only these scenarios let several moves share a workload.
+OF_ROTATION += $(sort $(wildcard tests/scenarios/test_wide*.py))
 OF_DRAIN := $(sort $(filter-out $(WALKS),$(shell find tests/drain -name 'test_*.py')))
 
 # The tests must import the installed wheel, so neither the current directory nor the caller's PYTHONPATH may
@@ -128,7 +130,7 @@ soak: $(VENV)/.wheel ## run all random tests at full size, with 1,000 random clu
 coverage: $(VENV)/.wheel ## require 100% branch coverage of hooks/rotation and hooks/drain, and of the sync steps by fixtures alone
 	$(RUN) pytest $(CALLS) -k nodepool/ -q -nauto --cov --cov-config=tests/sync/table.coveragerc
 	$(RUN) pytest $(CALLS) -k 'not nodepool/' -q --cov --cov-append --cov-report=
-	@$(RUN) pytest $(OF_ROTATION) $(OF_CI) -q -nauto --cov --cov-append --cov-report=
+	@$(RUN) pytest $(OF_ROTATION) $(OF_CI) -q -nauto --dist=worksteal --cov --cov-append --cov-report=
 	$(RUN) coverage report --include='*/hooks/rotation/*' --fail-under=100
 	@$(RUN) pytest $(OF_DRAIN) $(OF_CI) -q --cov --cov-report=
 	$(RUN) coverage report --include='*/hooks/drain/*' --fail-under=100

@@ -41,3 +41,8 @@ def test_only_the_request_is_taken_back_after(changes: dict[str, Any]) -> None:
     undo = plan_undo(replace(RESTARTED, **changes), OLD, NOW)
     assert not undo.restores_template
     assert undo.annotations[names.DRAIN_LAST_POD_UID] is None
+
+
+def test_the_pod_stays_on_record_if_it_is_about_to_be_evicted() -> None:
+    undo = plan_undo(RESTARTED, OLD, NOW, pod_stays=False)
+    assert undo.annotations == {names.DRAIN_RESTARTED_AT: None, names.DRAIN_ROLLED_FOR: None}

@@ -18,6 +18,7 @@ from hooks.rotation.checks.may_move.hazards import (
     is_last_chance,
     job_hazards,
 )
+from hooks.rotation.checks.may_move.lasting import outlook_of_job
 from hooks.rotation.health.shortages import shortages_on
 from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import Lane
@@ -269,3 +270,23 @@ def test_a_blocker_that_may_end_has_no_last_chance_and_the_message_says_why() ->
         "noderotation will not force the drain, because HorizontalPodAutoscaler db can add a Pod."
         " If this lasts, Karpenter expires the node"
     )
+
+
+@pytest.mark.parametrize(
+    ("expiry", "expected"),
+    [
+        pytest.param(None, NOW + 2 * DAY + 9 * HOUR, id="the end of its first window"),
+        pytest.param(NOW + 2 * DAY + 18 * HOUR, NOW + 2 * DAY + 5 * HOUR, id="the last window"),
+    ],
+)
+def test_a_job_gets_one_window_after_the_drift_deadline(
+    expiry: datetime | None, expected: datetime
+) -> None:
+    policy = replace(POLICY, rotate_drifted=True, drift_deadline=DAY)
+    drifted = replace(
+        OLD,
+        drifted=True,
+        drifted_at=NOW - 3 * DAY,
+        expire_after=None if expiry is None else expiry - LAST_WEEK,
+    )
+    assert outlook_of_job(policy, drifted, NOW, NOW).lasting_from == expected

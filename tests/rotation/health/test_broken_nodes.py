@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from hooks.rotation.health.broken_nodes import BrokenNode, NodeExaminer
+from hooks.rotation.health.drift import is_outdated
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -86,6 +87,7 @@ def test_a_working_neighbour_and_a_working_replica_are_noted() -> None:
         pytest.param([stopped("db-0", 19 * MINUTE)], id="broken after the change"),
         pytest.param([stillborn("db-0"), stillborn("web-0")], id="never Ready"),
         pytest.param([stopped("db-0", problem="InvalidImageName")], id="its own fault"),
+        pytest.param([stopped("db-0", created=None)], id="no creation time"),
         pytest.param([stopped("db-0", controller_kind="Job")], id="a Job"),
         pytest.param([stopped("db-0", controller_kind="")], id="no controller"),
         pytest.param([crashing("db-0", 8)], id="one app crashes"),
@@ -209,3 +211,9 @@ def test_a_known_node_stays_broken_while_a_pod_fails_there() -> None:
     known = frozenset({"new"})
     assert examine(stillborn("db-0"), known=known)
     assert examine(pod("db-0", "new"), known=known) == []
+
+
+def test_a_node_that_is_not_drifted_is_not_outdated_whatever_its_hash() -> None:
+    obs = observed(NOW, replace(POOL, template_hash="new"))
+    assert is_outdated(obs, NEW)
+    assert not is_outdated(obs, replace(NEW, drifted=False))

@@ -53,6 +53,9 @@ RECOVERED = NOW - 3 * HOUR
         pytest.param([stopped("db-0")], NEVER, id="down"),
         pytest.param([stopped("db-0", controller_kind="Job")], NEW.created, id="a Job"),
         pytest.param(
+            [stopped("db-0", ready_since=OLD.created)], NEW.created, id="short before the node"
+        ),
+        pytest.param(
             [stopped("db-0", problem="InvalidImageName")], NEW.created, id="its own fault"
         ),
         pytest.param([stopped("db-0"), stopped("db-1", node="old")], NEW.created, id="everywhere"),

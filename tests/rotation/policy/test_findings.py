@@ -939,3 +939,19 @@ def test_advice_about_the_template_warns_about_drift(*, is_held: bool, ending: s
     pool = replace(POOL, termination_grace_period=None, drift_is_held=is_held)
     (finding,) = findings(Timetable(WORKED, pool, NOW), (), NOW)
     assert finding.message.endswith(ending)
+
+
+@pytest.mark.parametrize(
+    ("life", "max_age", "warns"),
+    [
+        pytest.param(span(30), None, True, id="many windows"),
+        pytest.param(span(6), None, False, id="too few windows for a second chance"),
+        pytest.param(span(30), span(14), False, id="a reserve"),
+    ],
+)
+def test_one_chance_by_calendar_warns_only_if_a_second_would_help(
+    life: timedelta, max_age: timedelta | None, *, warns: bool
+) -> None:
+    policy = replace(WORKED, by_calendar=True, chances=1, max_age=max_age)
+    codes = {each.code for each in found(policy, replace(POOL, expire_after=life))}
+    assert (Code.K_BELOW_TWO in codes) is warns

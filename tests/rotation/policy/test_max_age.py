@@ -95,3 +95,9 @@ def test_a_built_in_node_pool_allows_no_other_expire_after() -> None:
 
 def test_nodes_that_never_expire_need_no_lower_max_age() -> None:
     assert lowered_max_age(Timetable(NIGHTLY, replace(POOL, expire_after=None), BORN)) is None
+
+
+def test_auto_mode_counts_its_default_grace_period_of_a_day() -> None:
+    auto = replace(POOL, auto_mode=True, termination_grace_period=None)
+    assert allows_expire_after(auto, span(20))
+    assert not allows_expire_after(auto, span(20, hours=1))

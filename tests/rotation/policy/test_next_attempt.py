@@ -14,6 +14,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.model.records import Revision
 from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.urgent import UrgentRequest
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, last_chances
 from hooks.rotation.policy.timetable import Timetable
@@ -147,3 +148,18 @@ def test_the_drift_deadline_forces_only_what_is_lasting_and_only_drifted_nodes()
     assert last_chance(NODE, MONDAY, NEVER) == NEVER
     assert last_chance(replace(NODE, drifted=False, drifted_at=None), MONDAY) == NEVER
     assert last_chances(WITH_DEADLINE, [Queued(NODE, blocked=False)], opens(5)) == {}
+
+
+@pytest.mark.parametrize(
+    ("asked", "counts"), [(-HOUR, True), (HOUR, False)], ids=["before", "after"]
+)
+def test_a_request_counts_as_the_window_only_of_a_later_return(
+    asked: timedelta, *, counts: bool
+) -> None:
+    entry = returned(0, after=19 * HOUR)
+    request = UrgentRequest(entry.at + asked, entry.at + asked + 8 * HOUR, frozenset({"a"}))
+    timetable = Timetable(
+        POLICY, Pool("api", returns=Returns((entry,)), rotate_now=request), entry.at + HOUR
+    )
+    until = timetable.next_attempt(NODE).until
+    assert (until >= request.until) is counts

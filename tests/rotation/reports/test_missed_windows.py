@@ -100,3 +100,17 @@ def test_the_event_of_a_drifted_node_is_sent_again_after_a_failure() -> None:
     failed = replace(later, failed_events={event.name for event in first.events})
     assert notes(decide(later, fleet)) == []
     assert notes(decide(failed, fleet)) == notes(first) != []
+
+
+@pytest.mark.parametrize(("limit", "is_named"), [(1, True), (2, False)])
+def test_the_limit_on_closed_nodes_is_named_if_it_lets_jobs_keep_coming(
+    limit: int, *, is_named: bool
+) -> None:
+    closed = node("b", "300h")
+    closed["items"][1]["metadata"] = closed["items"][1]["metadata"] | {
+        "labels": {"karpenter.sh/nodepool": "api", "noderotation.io/closed": "true"},
+        "annotations": ours(closed_at=at("0s")),
+    }
+    job = pod("runner", "a", restartPolicy="Never")
+    (note,) = notes(sync("3h", policy(jobs={"maxClosedNodes": limit}), pool(), A, closed, job))
+    assert ("jobs.maxClosedNodes" in note) is is_named

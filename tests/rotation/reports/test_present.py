@@ -12,6 +12,7 @@ from datetime import timedelta
 import pytest
 
 from hooks.cluster.events import event_body
+from hooks.protocol.core import parse_pod
 from hooks.rotation.context import View
 from hooks.rotation.model.moves import FailedWorkload, MoveState, MovingWorkload, Return, Returns
 from hooks.rotation.model.present import Action, Condition, Present
@@ -30,6 +31,7 @@ from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import affected_workloads
 from hooks.rotation.reports.safety_events import halted_event
 from hooks.rotation.state.records import to_annotation
+from hooks.rotation.state.workloads import workload_key
 from noderotation.forecast.model.engine.fleet import Fleet
 from tests.forecast.dumps import (
     KEPT,
@@ -362,3 +364,18 @@ def test_the_warning_of_a_halt_keeps_its_step_with_250_workloads_and_a_long_caus
     )
     assert "Next step: Pin the image 'ami-good'" in note
     assert len(note) <= MAX_NOTE_BYTES
+
+
+@pytest.mark.parametrize(
+    ("is_readable", "named"), [(True, "Deployment shop/web"), (False, "the moved workload")]
+)
+def test_the_old_node_explains_a_return_that_has_only_hashes(
+    monkeypatch: pytest.MonkeyPatch, named: str, *, is_readable: bool
+) -> None:
+    entry = Return("a", "a", NOW - HOUR, (workload_key(parse_pod(web("a"))),))
+    if not is_readable:
+        monkeypatch.setattr(Fleet, "pods_on", refuse)
+    found = present(
+        ours(returns=to_annotation(Returns((entry,)))), PINNED, web("a"), deployment("web")
+    )
+    assert named in found.step.message

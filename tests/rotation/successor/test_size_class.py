@@ -10,7 +10,7 @@ from hooks import names
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Container, Pod, Volume
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.successor.size_class import may_take_each_others_node, size_class
 from tests.rotation.health.objects import claim, pod
 
@@ -50,6 +50,8 @@ def test_the_size_doubles_as_instance_sizes_do(pods: list[Pod], expected: str) -
 def test_any_zone_will_do_if_the_policy_does_not_require_the_old_one() -> None:
     policy = Policy("api", Selector(), (), required=())
     assert size_class(policy, claim("old"), NODE, []) == "* cpu=1,memory=1"
+    wish = pod("db-0", preferred_labels=(Requirement(names.ZONE_LABEL, "In", ("eu-1a",)),))
+    assert size_class(policy, claim("old"), NODE, [wish]) == "eu-1a cpu=1,memory=1"
     with_volume = pod("db-0", volumes=(Volume("data"),))
     assert size_class(policy, claim("old"), NODE, [with_volume]) == "eu-1a cpu=1,memory=1"
 

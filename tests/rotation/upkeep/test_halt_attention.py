@@ -1,0 +1,22 @@
+"""Tests how a halted NodePool makes the NodePool of its failed successor look at the halt."""
+
+from __future__ import annotations
+
+from hooks.rotation.context import View
+from hooks.rotation.model.records import FailedRotations
+from hooks.rotation.upkeep.halt_handover import call_attention
+from tests.forecast.dumps import NOW, Object, ours, policy, pool
+from tests.rotation.reports.test_present import ROTATION, machine
+from tests.rotation.test_ahead import observe
+
+
+def marked_nodes(*machines: Object) -> list[str]:
+    other = View(*observe("0s", policy(), pool(), *machines))
+    return [write.node for write in call_attention(other, FailedRotations(1, NOW, ROTATION))]
+
+
+def test_one_node_is_marked_and_no_second_while_that_mark_lasts() -> None:
+    assert marked_nodes(machine("a", "good"), machine("new", "bad")) == ["new"]
+    assert (
+        marked_nodes(machine("a", "good"), machine("new", "bad", marks=ours(surge_for="z"))) == []
+    )
