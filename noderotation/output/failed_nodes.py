@@ -14,6 +14,14 @@ from noderotation.output.layout import Block, Items, Table
 
 _MAX_REQUIRED_ROWS: Final = 8
 _TABLE_TIME: Final = "%d %b %H:%M %Z"
+_HOW: Final = {
+    FailureKind.MOVE_FAILING: "Pod failing",
+    FailureKind.RETURNING: "going back",
+    FailureKind.MOVE_RETURNED: "went back",
+    FailureKind.MOVE_STOPPED: "move stopped",
+    FailureKind.NO_NEW_NODE: "no new node",
+    FailureKind.ROTATION_FAILED: "rolled back",
+}
 
 
 def conditional(sentence: str, nodes: Sequence[FailedNode]) -> str:
@@ -112,7 +120,7 @@ def opening_blocks(nodes: Sequence[FailedNode], zone: tzinfo, *, complete: bool)
         (
             node.life.claim.name,
             str(node.count),
-            node.last.kind.value,
+            _HOW[node.last.kind],
             "in progress" if node.is_retrying else local(node.next_attempt, zone, _TABLE_TIME),
             local(node.life.deadline, zone, _TABLE_TIME),
         )

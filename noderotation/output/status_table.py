@@ -26,7 +26,6 @@ _STOPS: Final = {
     Reason.HALTED: "Halted",
     Reason.FROZEN: "Paused",
     Reason.ON_HOLD: "On hold",
-    Reason.DRAIN_STUCK: "Drain is stuck",
 }
 """The states that matter more than a rotation in progress."""
 _WAITS: Final = {
@@ -67,7 +66,7 @@ def table_with_reasons(pools: Sequence[PoolStatusReport], now: datetime) -> list
 def ever_shorter_tables(pools: Sequence[PoolStatusReport], now: datetime) -> list[list[str]]:
     """Return the table in plain words, followed by forms with fewer rows. Quiet NodePools come last."""
     rows = [
-        (printable(each.pool), _state(each), *_forecast_cells(each, now))
+        (printable(each.pool), _state(each, now), *_forecast_cells(each, now))
         for each in sorted(pools, key=attention_order)
     ]
     header = ("POOL", "STATE", "NEXT", "LEFT", "DONE (UTC)")
@@ -92,15 +91,22 @@ def attention_order(status: PoolStatusReport) -> tuple[bool, ...]:
     return tuple(not each for each in signs)
 
 
-def _state(status: PoolStatusReport) -> str:
+def _state(status: PoolStatusReport, now: datetime) -> str:
     reason = status.reason
     if reason in _STOPS:
         return _STOPS[reason]
+    if status.stuck_claims(now):
+        return "Drain is stuck"
     # The reason of a rotation in progress can name its own step instead.
     if status.is_paused:
         return _STOPS[Reason.FROZEN]
     if status.rotations:
         return _activity(status.rotations)
+    return _idle_state(status)
+
+
+def _idle_state(status: PoolStatusReport) -> str:
+    reason = status.reason
     if reason in _WAITS:
         return _WAITS[reason]
     if reason.traits.topic not in {Topic.POOL, Topic.NODE}:

@@ -145,6 +145,21 @@ def test_many_failures_fit_on_one_screen(flags: str) -> None:
     text = run(f"plan {flags}", policy("00:00-12:00"), pool(marks=REQUEST), *nodes).stdout
     assert "NodeClaims n0, n1 and 10 more" in text.splitlines()[0]
     assert len(text.splitlines()) <= SCREEN_HEIGHT
+    assert "no new node" in text.lower()
+    assert "NoNewNode" not in text
+
+
+def test_status_begins_with_an_outage_even_if_another_nodepool_needs_a_person() -> None:
+    other = pool("aaa"), node("x", "40h", of="aaa", marks=FAILED), pod("mail", "x")
+    text = prose("status", *scouting(crashes=False, goes_back=True, host="a")[:-1], *other)
+    assert text.startswith("Down now: ReplicaSet shop/web-5d8.")
+    assert "Next step, for NodePool api: Wait" in text
+    assert "POOL` for NodePool aaa." in text
+
+
+def test_a_window_of_a_whole_day_names_the_day_of_its_end() -> None:
+    text = prose("plan --next-window", policy("00:00-24:00"), pool(), node("a", "40h"))
+    assert "(Mon 02 Nov 00:00 to Tue 03 Nov 00:00 UTC)" in text
 
 
 @pytest.mark.parametrize(

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from hooks.rotation.model.lane import NO_WORKLOADS
-from tests.forecast.dumps import Object, at, node, ours, planned, pod, policy, pool
+from tests.forecast.dumps import Object, at, node, ours, planned, pod, policy, pool, run
 from tests.forecast.test_advice import said
 from tests.forecast.test_failed_nodes import REQUEST, WEB_KEY
+from tests.support.screens import row_of
 
 
 def shutting_down(since: str, **marks: str) -> list[Object]:
@@ -46,3 +49,14 @@ def test_an_instance_that_never_stops_is_not_blamed_on_pods() -> None:
     assert text.startswith("No: 1 of 2")
     assert "kubectl describe nodeclaim a" in text
     assert "relax" not in text
+
+
+def test_status_asks_for_nothing_while_the_instance_stops() -> None:
+    text = run("status", *shutting_down("-12m")).stdout
+    assert row_of(text, "api")["STATE"] == "Draining"
+    assert "Next step" not in text
+
+
+def test_status_points_to_karpenter_if_the_instance_never_stops() -> None:
+    (status,) = json.loads(run("status -o json", *shutting_down("-3h")).stdout)["pools"]
+    assert status["present"]["nextStep"]["command"] == "kubectl describe nodeclaim a"

@@ -106,10 +106,11 @@ class Present:
         return not self.stops and self.step == NO_STEP and not self.titles(Condition.WAS_DOWN)
 
     @property
-    def urgency(self) -> tuple[bool, bool, int]:
+    def urgency(self) -> tuple[bool, int]:
         """A key that sorts the NodePool first whose step should be taken first."""
-        is_down = bool(self.titles(Condition.DOWN))
-        return not self.step.needs_a_person, not is_down, list(Action).index(self.step.action)
+        # The reader takes the step for the answer to "Down now", even if that step is only to wait.
+        ends_an_outage = bool(self.titles(Condition.DOWN)) and self.step != NO_STEP
+        return not ends_an_outage, list(Action).index(self.step.action)
 
     def describe_workloads(self, most: int = 3) -> Iterator[str]:
         """Yield a sentence for each condition, which names up to ``most`` workloads."""

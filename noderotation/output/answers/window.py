@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from datetime import timedelta
 
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.forecast.report import Report
@@ -72,10 +73,10 @@ def window_sentences(report: Report, selection: Selection) -> Iterator[str]:
         count = sum(by_pool[name] for name in names)
         state = "open window" if window.start <= report.plan.now else "next window"
         owner = f" of {format_name_list(names, 3)}" if len(pools) > 1 or selection.pool else ""
-        hours = (
-            f"{local(window.start, zone, '%a %d %b %H:%M')} to"
-            f" {local(window.end, zone, '%H:%M %Z')}"
-        )
+        end = local(window.end, zone, "%H:%M %Z")
+        if window.end - window.start >= timedelta(days=1):
+            end = local(window.end, zone, "%a %d %b %H:%M %Z")
+        hours = f"{local(window.start, zone, '%a %d %b %H:%M')} to {end}"
         nodes = counted(count, "node") if count else "No node"
         text = f"{nodes} will be rotated in the {state}{owner} ({hours})."
         if count:

@@ -25,7 +25,7 @@ from hooks.rotation.model.present import Present
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import sample_of
-from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, duration_or_none
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.status import Phase
@@ -136,6 +136,21 @@ class PoolStatusReport:
     def phase(self) -> Phase:
         """The phase of the NodePool's oldest rotation in progress, or ``Idle`` if there is none."""
         return self.rotations[0].phase if self.rotations else Phase.IDLE
+
+    def stuck_claims(self, now: datetime) -> list[Claim]:
+        """Return the NodeClaims whose removal needs attention.
+
+        The reason is ``DrainStuck`` even if the Pods have left, and the instance is only slow to stop.
+        """
+        if self.reason is not Reason.DRAIN_STUCK:
+            return []
+        stuck = []
+        for each in self.rotations:
+            claim = each.rotation.claim
+            is_late = each.elapsed > (each.bound or ASSUMED_GRACE_PERIOD)
+            if each.phase is Phase.DRAINING and is_late and not is_shutting_down(claim, now):
+                stuck.append(claim)
+        return stuck
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,7 @@ from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Cause, SimulatedNode
 from noderotation.forecast.model.plan.failed_nodes import FailureKind
 from noderotation.forecast.model.status.pool_status import PoolStatusReport
-from noderotation.forecast.wording import counted, local
+from noderotation.forecast.wording import counted, local, named
 
 _MAX_WORKLOADS: Final = 300
 _LACK_OF_TIME: Final = frozenset({causes.NO_WINDOW, causes.WINDOWS_FULL, causes.DUE_TOO_LATE})
@@ -33,7 +33,6 @@ _ROLLBACKS: Final = frozenset(
 )
 _STANDSTILLS: Final = {
     Reason.FATAL_FINDING: "Correct the setting that the details below name.",
-    Reason.DRAIN_STUCK: "Remove what blocks the drain, which the details below name.",
     Reason.MOVED_PODS_FAILING: "Find out why the Pods fail that the details below name.",
 }
 
@@ -46,7 +45,11 @@ def present_status_of(
     present = _present_in(fleet, view)
     if status.policy is None:
         return present
-    obstacles = [*_standstills(status), *_late_nodes(status, lives, now)]
+    obstacles = [
+        *_stuck_drains(status, now),
+        *_standstills(status),
+        *_late_nodes(status, lives, now),
+    ]
     step = present.step
     # While a failure is being repaired, the forecast assumes that it lasts.
     is_being_repaired = step.action is Action.WAIT and bool(step.command)
@@ -96,6 +99,21 @@ def _blocked_repair(view: View, status: PoolStatusReport) -> Obstacle | None:
     return Obstacle(
         f"The faulty NodeClaim {claim.name} cannot be replaced. {why}", _remedy(claim, cause)
     )
+
+
+def _stuck_drains(status: PoolStatusReport, now: datetime) -> Iterator[Obstacle]:
+    claims = status.stuck_claims(now)
+    if blocked := [claim.name for claim in claims if claim.drained_at is None]:
+        advice = "Remove what blocks the drain, which the details below name."
+        yield Obstacle(
+            f"The drain of {named('NodeClaim', blocked)} is stuck.",
+            NextStep(Action.UNBLOCK, advice),
+        )
+    elif claims:
+        name = claims[0].name
+        advice = "Check Karpenter's log, and the Events:"
+        step = NextStep(Action.UNBLOCK, advice, f"kubectl describe nodeclaim {name}")
+        yield Obstacle(f"NodeClaim {name} is drained, but its instance does not stop.", step)
 
 
 def _standstills(status: PoolStatusReport) -> Iterator[Obstacle]:
