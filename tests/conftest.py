@@ -21,13 +21,16 @@ from hypothesis import settings
 pytest.register_assert_rewrite("tests.scenarios", "tests.twin.situations")
 sys.path.append(str(Path(__file__).parents[1]))
 
-from tests.support.sizes import sized  # noqa: E402 - needs the checkout on the path
+from tests.support.sizes import IS_SOAK, sized  # noqa: E402 - needs the checkout on the path
 
 # Tests hold many objects that are no garbage, and by default much time goes into finding that out.
 gc.set_threshold(50_000, 20, 100)
 
 # What an example takes is the machine's affair, and says nothing of what is tested.
-settings.register_profile("any machine", deadline=None, max_examples=sized(25, soak=100))
+# Only `make soak` draws new examples, so that no other run fails by chance.
+settings.register_profile(
+    "any machine", deadline=None, max_examples=sized(25, soak=100), derandomize=not IS_SOAK
+)
 settings.load_profile("any machine")
 
 

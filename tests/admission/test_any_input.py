@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 from structlog.testing import capture_logs
 
@@ -94,6 +94,7 @@ FIELDS = ("metadata", "metadata.uid", "metadata.annotations", "metadata.ownerRef
 
 @ANYTHING
 @given(which=st.integers(0, 2), field=st.sampled_from(FIELDS), value=JSON)
+@example(which=2, field="metadata.generation", value=None)
 def test_whatever_stands_in_an_object_the_review_is_answered(
     which: int, field: str, value: Any
 ) -> None:

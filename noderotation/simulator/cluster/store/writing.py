@@ -62,7 +62,7 @@ def merged(resource: Resource, stored: Obj, wanted: Obj, subresource: str) -> Ob
     if subresource != STATUS:
         _check_fixed_parts(resource, stored, result)
     if kinds.counts_generations(resource) and subresource == "" and _grows(stored, result):
-        result["metadata"]["generation"] = metadata_of(stored).get("generation", 0) + 1
+        result["metadata"]["generation"] = (metadata_of(stored).get("generation") or 0) + 1
     return result
 
 
