@@ -60,7 +60,7 @@ def _problems_text(results: Sequence[Result], summary: str) -> str:
     parts: list[Part] = []
     for rank, status in enumerate((Status.FAILED, Status.NOT_CHECKED, Status.WARNING), 1):
         by_check = defaultdict(list)
-        for result in (each for each in results if each.outcome.status is status):
+        for result in _by_outcome(each for each in results if each.outcome.status is status):
             by_check[result.check, _gist(result)].append(result)
         for first, *others in by_check.values():
             lines = list(_wrapped(first, others, screen))
@@ -69,6 +69,15 @@ def _problems_text(results: Sequence[Result], summary: str) -> str:
             parts.append(Part(rank, forms))
     hint = "Run `noderotation doctor --all` to see the other problems."
     return "\n".join(one_screen([parts, [Part(0, [[summary]])]], screen, hint))
+
+
+def _by_outcome(results: Iterable[Result]) -> Iterator[Result]:
+    """Yield one result for all checks of a NodePool that have the same outcome, such as a missing node."""
+    checks = defaultdict(list)
+    for result in results:
+        checks[result.nodepool, result.outcome].append(result.check)
+    for (nodepool, outcome), names in checks.items():
+        yield Result(", ".join(names), outcome, nodepool)
 
 
 def _gist(result: Result) -> tuple[str, str]:

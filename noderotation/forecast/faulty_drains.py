@@ -32,8 +32,8 @@ def faulty_drain_warning(pool: Pool, claims: Iterable[Claim]) -> str:
     images = list(dict.fromkeys(each.image for each in revisions if each and each.image))
     where = f"new nodes with the image {format_name_list(images, 3)}" if images else "new nodes"
     failed = format_name_list(list(dict.fromkeys(workloads)), 5) or "Pods"
-    fix = "Pin the last good image first." if images else "Fix that cause first."
+    fix = "Pin the last good image first." if images else "Continue only if that cause is fixed."
     return (
-        f"In NodePool {pool.name}, {failed} failed on {where}. Without noderotation, Karpenter drains these"
-        f" working nodes onto such nodes, with no way back: {format_name_list(at_risk, 5)}. {fix}"
+        f"In NodePool {pool.name}, {failed} failed on {where}. Without noderotation, Karpenter can drain"
+        f" these working nodes onto such nodes, with no way back: {format_name_list(at_risk, 5)}. {fix}"
     )

@@ -102,3 +102,13 @@ def test_doctor_merges_only_the_same_refusals(capsys: pytest.CaptureFixture[str]
     said = capsys.readouterr().out
     assert re.findall(r"FAILED node-patch \((\w+)\)", said) == ["a", "db"]
     assert "NodePool empty" in said
+
+
+def test_doctor_says_once_that_a_nodepool_has_no_node(cluster: Installed, run: Run) -> None:
+    run(*APPLY, "--yes")
+    cordoned = node("busy-a", "500h", of="busy", life="720h", grace=None)
+    cordoned["items"][1].setdefault("spec", {})["unschedulable"] = True
+    put(cluster.server, ordinary("busy"), cordoned)
+    said = on_one_screen(run("doctor").stdout)
+    assert said.count("has no node") == 1
+    assert {"placeholder", "nodeclaim-delete"} <= set(re.findall(r"[a-z-]+", said))

@@ -464,6 +464,15 @@ def test_a_drift_loop_stops_only_the_rotations_for_drift() -> None:
     assert "Drift loop: Karpenter marked both NodeClaim z" in run("status", *world).stdout
 
 
+def test_status_promises_no_end_of_a_drift_loop_and_names_the_way_out() -> None:
+    probe = DriftProbe("z", NOW - 60 * MINUTE, looping="d")
+    looping = pool(marks=ours(drift_probe=to_annotation(probe)), disruption=NO_DRIFT)
+    world = (policy("00:00-06:00", rotateDrifted=True), looping, drifted("d"))
+    assert status(*world)["reason"] == "DriftLoop"
+    assert "  node due in " in run("status", *world).stdout
+    assert "noderotation resume api" in status(*world)["present"]["nextStep"]["message"]
+
+
 @pytest.mark.parametrize(("left", "second"), [("44h", "02:05"), ("20h", "02:00")])
 def test_surges_of_different_sizes_wait_for_each_other_except_in_the_last_window(
     left: str, second: str

@@ -379,3 +379,15 @@ def test_the_old_node_explains_a_return_that_has_only_hashes(
         ours(returns=to_annotation(Returns((entry,)))), PINNED, web("a"), deployment("web")
     )
     assert named in found.step.message
+
+
+@pytest.mark.parametrize(("image", "is_named"), [("ami-bad", True), ("ami-good", False)])
+def test_the_wait_for_a_return_names_the_image_on_which_the_pod_fails(
+    image: str, is_named: bool
+) -> None:
+    nodes = moving(), machine("new", "ami-good"), machine("other", image)
+    step = present(
+        ROTATING, *nodes, deployment("web", replicas=2), web("a"), web("other", CRASH)
+    ).step
+    assert step.action is Action.WAIT
+    assert (image in step.text) == is_named

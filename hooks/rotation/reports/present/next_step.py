@@ -50,7 +50,20 @@ def steps_after_failures(
             yield _after_return(view, entry, claim)
     yield from (_about_workload(view, each) for each in degraded if each not in attended)
     if any(each in attended for each in (*down, *degraded)):
-        yield _wait(view, "The move sends each Pod back that does not become Ready in time.")
+        why = "The move sends each Pod back that does not become Ready in time."
+        if image := _other_image_of_failures(view, attended):
+            why += f" A Pod fails on the image {image!r}, which its old node does not have."
+        yield _wait(view, why)
+
+
+def _other_image_of_failures(view: View, states: Sequence[WorkloadState]) -> str:
+    """Return the image of a node on which a moved Pod fails, or "" if an old node has the same image."""
+    old_images = {claim.revision.image for claim, _ in moves_in_progress(view)}
+    suspicious = (each for each in states if not _has_other_cause(view, each))
+    # The scheduler can put a moved Pod on another node than the successor.
+    hosts = {pod.node_name for each in suspicious for pod in each.failing if pod.node_name}
+    images = {claim.revision.image for claim in view.obs.claims if claim.node_name in hosts}
+    return min(images - old_images, default="")
 
 
 def _among(states: Sequence[WorkloadState], workloads: Iterable[Workload]) -> list[WorkloadState]:

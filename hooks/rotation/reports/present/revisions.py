@@ -46,7 +46,7 @@ class Suspect:
         )
         if not self.nodes:
             # The old nodes are Drifted under a third image too.
-            text += " If you have set a newer image instead, that shows only when a node has it."
+            text += " Skip this step if you have already set a newer image."
         return NextStep(Action.PIN_IMAGE, text)
 
     def replacement(self) -> NextStep:

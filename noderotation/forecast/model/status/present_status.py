@@ -122,8 +122,13 @@ def _standstills(status: PoolStatusReport) -> Iterator[Obstacle]:
         yield Obstacle(description, NextStep(Action.UNBLOCK, advice))
     if (loop := status.safety.drift_loop) is not None:
         command = f"kubectl describe nodeclaim {loop.probe.looping}"
-        step = NextStep(Action.INVESTIGATE, "Find out why new nodes are Drifted:", command)
-        yield Obstacle("New nodes are Drifted from their creation (a drift loop).", step)
+        # Two changes within minutes look the same as a loop, and are common in a test cluster.
+        text = (
+            f"If you changed the image during the rotation, run `noderotation resume {status.pool}`."
+            " Otherwise, find out why new nodes are Drifted:"
+        )
+        step = NextStep(Action.INVESTIGATE, text, command)
+        yield Obstacle("New nodes drift within minutes of their creation (a drift loop).", step)
     failed = (e for e in status.failed if e.last.kind in _ROLLBACKS and not e.is_retrying)
     if node := next((each for each in failed if not each.last.is_abort), None):
         name = node.life.claim.name

@@ -19,6 +19,8 @@ RETURN: Final = "return"
 _END_OF_WAIT: Final = {
     Reason.OUTSIDE_WINDOW: "window",
     Reason.NO_CANDIDATE: "node due",
+    # A drift loop does not end by itself, but nodes still become due for their age.
+    Reason.DRIFT_LOOP: "node due",
     Reason.FROZEN: "pause ends",
 }
 
