@@ -104,7 +104,7 @@ def copy_of_the_package(folder: Path) -> Path:
         (
             "hooks/rotation/checks/may_start/start.py",
             "import hooks.rotation.steps.surge",
-            [CORE_LAYERS],
+            [CORE_LAYERS, "The checks of a write"],
         ),
         ("hooks/sync/nodepool.py", "import flask", ["Only hooks.app uses Flask"]),
         ("hooks/app/routes.py", "import gunicorn", ["Only hooks.server knows"]),
@@ -116,7 +116,11 @@ def copy_of_the_package(folder: Path) -> Path:
             ["The embedded cluster knows"],
         ),
         ("noderotation/simulator/verdict/checks.py", "import hooks.names", ["The verdict knows"]),
-        ("hooks/app/routes.py", "import noderotation.simulator.cluster.clock", [PACKAGE_LAYERS]),
+        (
+            "hooks/app/routes.py",
+            "import noderotation.simulator.cluster.clock",
+            ["No part of a command", PACKAGE_LAYERS],
+        ),
         (
             "noderotation/commands/serve.py",
             "import noderotation.forecast.wording",

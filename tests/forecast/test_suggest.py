@@ -338,7 +338,7 @@ def test_a_narrow_terminal_gets_a_shorter_summary(monkeypatch: pytest.MonkeyPatc
         "Nodes replaced 310 -> ",
         "evictions",
         "node-hours",
-        "> policies.yaml",
+        "--all",
     ):
         assert part in said
 

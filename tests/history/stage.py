@@ -44,6 +44,7 @@ class HistoryStage(FaultyStage):
         self.inventory_responses: list[bytes] = []
         """The body of each response that concerns a NodeInventory."""
         self._down_since: datetime | None = None
+        self._uncalled_since: datetime | None = None
 
     def go_down(self) -> None:
         """Let no call of Metacontroller arrive."""
@@ -59,6 +60,10 @@ class HistoryStage(FaultyStage):
 
     def restart(self, *, gracefully: bool) -> None:
         """Replace both replicas. A graceful restart is a rolling update."""
+        # Replicas that end before their first call have observed nothing, so their time is a true gap.
+        if self._uncalled_since is not None:
+            self.outages.append((self._uncalled_since, self.now()))
+        self._uncalled_since = self.now()
         chance, self.chance = self.chance, 0
         old, self.replicas = self.replicas, [Replica(self), Replica(self)]
         for replica in old if gracefully else ():
@@ -69,6 +74,7 @@ class HistoryStage(FaultyStage):
     def call_hook(self, path: str, body: bytes) -> Reply:
         if self._down_since is not None:
             raise HookCallError("connection refused")
+        self._uncalled_since = None
         before = list(self.replicas)
         try:
             return super().call_hook(path, body)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.notify.on_call import Shift, halted, halted_by_a_drain, held, overdue, pin, returned
+from tests.support.screens import row_of
 
 pytestmark = pytest.mark.slow
 NOTHING_DOWN = "Down now: nothing that a rotation has affected."
@@ -108,5 +109,5 @@ def test_an_overdue_node_comes_first() -> None:
 
 def test_the_status_after_a_return_names_only_the_time_of_the_next_attempt() -> None:
     status = returned().status("01:50")
-    assert "RepeatedReturns  in 6d23h" in status
+    assert row_of(status, "twin")["NEXT"] == "rotation in 6d23h"
     assert "is rotated before" not in status

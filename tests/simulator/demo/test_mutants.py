@@ -84,10 +84,10 @@ def test_hooks_that_fail_are_named_before_all_that_follows(tmp_path: Path) -> No
     told = [text for _, _, text in ran.messages]
     expired = [one for one in told if one.endswith(" expires, because it was not rotated in time.")]
     assert len(expired) == manifests.SIZE
-    assert any("A call to noderotation's hook server failed" in line for line in told)
+    assert any("A call to noderotation failed" in line for line in told)
     before, failed, _ = ran.stdout.rpartition("\n\n")[2].partition("\nFAIL: ")
     assert failed
-    assert before.startswith("Calls to the hook server failed ")
+    assert before.startswith("Calls to noderotation failed ")
     assert "500" in before
     assert max(map(len, ran.stdout.splitlines())) <= 80
     assert "RuntimeError" in log.read_text()
