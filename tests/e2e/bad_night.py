@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
+from hooks.protocol.disruption import parse_disruption
+from hooks.rotation.model.disruption import BudgetPurpose
 from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing, is_rejected
 from noderotation.simulator.cluster.objects import name_of, uid_of
 from noderotation.simulator.verdict.queries import (
@@ -18,7 +20,7 @@ from tests.e2e.api import Object
 from tests.e2e.probes import Registry
 from tests.e2e.stage import RealStage
 from tests.scenarios.apps import Apps
-from tests.scenarios.faults import PROBED_POD
+from tests.scenarios.faults import PROBED_POD, annotate_new_nodes
 from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.scenarios.recommended import (
     NO_DRIFT,
@@ -83,6 +85,19 @@ class BadNight:
         self._claims.append(claim)
         self._original_pods = self._ready_pods()
         return name_of(self.world.node_of(claim))
+
+    def release_image(self, annotations: Mapping[str, str]) -> None:
+        """Give new nodes these annotations, which makes the existing nodes Drifted."""
+        if self._manages_budgets:
+            # Until a policy has blocked drift, Karpenter itself would replace the nodes.
+            policy = recommended_policy(self.stage.name, self.stage.now())
+            policy["spec"]["suspend"] = True
+            self.stage.api.apply_objects(policy)
+            self.wait_until(
+                "drift is blocked",
+                lambda: bool(parse_disruption(self.world.pool()).own_for(BudgetPurpose.DRIFT)),
+            )
+        annotate_new_nodes(self.world, annotations)
 
     def request_rotation(self, recovery_timeout: str = "15m", **spec: object) -> None:
         """Make the first node due, under the recommended policy with these further fields."""

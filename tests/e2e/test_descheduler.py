@@ -31,7 +31,6 @@ from tests.e2e.plays import Plays
 from tests.e2e.processes import Child
 from tests.e2e.stage import HookServer
 from tests.rotation.move.descheduler import pods_to_evict
-from tests.scenarios.faults import annotate_new_nodes
 from tests.scenarios.manifests import job
 
 _PLUGIN = "RemovePodsViolatingNodeTaints"
@@ -175,7 +174,7 @@ def _add_two_nodes(night: BadNight) -> str:
 def _release_bad_image(night: BadNight) -> None:
     """Let new nodes join late enough for the descheduler to act first, and let no Pod work there."""
     night.world.register_after("20s")
-    annotate_new_nodes(night.world, {READY_AFTER: "never"})
+    night.release_image({READY_AFTER: "never"})
 
 
 def _pod_of(night: BadNight, app: str) -> Object:

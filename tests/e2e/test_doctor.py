@@ -94,9 +94,11 @@ def doctor_as(plane: ControlPlane, name: str) -> Doctor:
 
 
 @pytest.fixture(scope="module")
-def world(plane: ControlPlane, server: HookServer) -> Iterator[World]:
+def world(plane: ControlPlane, installation: Installation, server: HookServer) -> Iterator[World]:
     """One node, no RotationPolicy, and the objects that show the hook server and Metacontroller."""
     assert server is not None
+    # Earlier tests leave parts of the graceful drain behind, which doctor would rightly report.
+    GracefulDrain(plane, installation).uninstall()
     made = World(plane.api, POOL, stateful=0, stateless=1)
     users = (*user("doctor", READ, *TRY), *user("reader", READ))
     with visibly_running(plane), present(plane, *users):

@@ -22,7 +22,6 @@ from tests.e2e.nights import Night, playing_nights
 from tests.e2e.plays import Plays
 from tests.e2e.probes import LEASE, probing
 from tests.e2e.stage import HookServer
-from tests.scenarios.faults import annotate_new_nodes
 from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.policies import stamp
 
@@ -35,7 +34,7 @@ def lease(night: BadNight) -> None:
     single = night.deployment("single", "500m")
     single["spec"]["template"]["metadata"]["labels"][LEASE] = night.stage.name
     night.add_node(single, night.deployment("web", "500m", replicas=2))
-    annotate_new_nodes(night.world, {"example.com/image": "newer"})
+    night.release_image({"example.com/image": "newer"})
     night.request_rotation(RECOVERY_TIMEOUT, drift={"deadline": "1s"})
     _is_restarted_once(night, single)
 

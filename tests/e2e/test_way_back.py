@@ -18,7 +18,6 @@ from tests.e2e.nights import Night, playing_nights
 from tests.e2e.plays import Plays
 from tests.e2e.stage import HookServer
 from tests.e2e.stages import DIES_AFTER
-from tests.scenarios.faults import annotate_new_nodes
 
 
 def neighbour_without_registry(night: BadNight) -> None:
@@ -34,7 +33,7 @@ def neighbour_and_bad_image(night: BadNight) -> None:
     """With the recommended set-up, the neighbour stays if new nodes can run no container."""
     night.create_pool(pauses_consolidation=True)
     _add_two_nodes(night)
-    annotate_new_nodes(night.world, {REJECTED_IMAGES: IMAGE})
+    night.release_image({REJECTED_IMAGES: IMAGE})
     _only_the_scout_stops(night)
     night.await_recovery()
 

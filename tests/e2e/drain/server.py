@@ -72,6 +72,10 @@ class GracefulDrain:
         ):
             self._plane.api.kubectl("delete", "--ignore-not-found", kind, name)
 
+    def uninstall(self) -> None:
+        """Delete all objects of the overlay, including its Deployment and its permissions."""
+        self._plane.api.kubectl("delete", "--ignore-not-found", f"--kustomize={OVERLAY}")
+
     @contextmanager
     def serving(
         self, *, ask_for_a_certificate: bool = True, settings: Mapping[str, str] = NO_SETTINGS
