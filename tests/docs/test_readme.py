@@ -63,12 +63,12 @@ def test_evaluate_quotes_the_comparison_with_tuned_karpenter() -> None:
 def test_the_readme_counts_the_clusters_in_which_a_workload_fared_worse() -> None:
     measured = " ".join(MEASUREMENTS.split())
     (ordinary,) = re.findall(
-        r"worse off with noderotation in (\d+) clusters, against either", measured
+        r"worse off with noderotation in (\d+) clusters?, against either", measured
     )
     ((stock, tuned),) = re.findall(
         r"in (\d+) clusters\*\*, and than with tuned Karpenter in (\d+)", measured
     )
     assert (
-        f"in {ordinary} ordinary clusters, and in {stock} with incidents ({ordinary} and {tuned} against"
+        f"in {ordinary} ordinary cluster, and in {stock} with incidents ({ordinary} and {tuned} against"
         in " ".join(README.split())
     )
