@@ -89,7 +89,7 @@ e2e-quick: $(VENV)/.wheel ## run the end-to-end tests that CI runs: Surge, MoveF
 		$(QUICK_SCENARIOS:%='tests/e2e/test_scenarios.py::test_beside_others[%]') \
 		tests/e2e/test_scenarios.py::test_the_rights_suffice $(ARGS)
 
-verify: ## run the suites of CI, all end-to-end tests and the other slow suites (needs root; takes about 40 minutes)
+verify: ## run the suites of CI, all end-to-end tests and the other slow suites (needs root; takes about an hour)
 	.ci/verify
 
 e2e-long: $(VENV)/.wheel ## like `make e2e`, but repeat the tests more often and watch an idle NodePool for ten minutes
