@@ -7,6 +7,8 @@ control plane, and include Metacontroller's time.
 from __future__ import annotations
 
 from collections import Counter
+from datetime import timedelta
+from itertools import pairwise
 from typing import Final
 
 import pytest
@@ -45,9 +47,10 @@ def test_the_syncs_and_api_calls_of_the_critical_path_stay_within_their_bounds()
 
 
 def test_the_api_calls_of_a_whole_rotation_stay_within_their_bounds() -> None:
-    counted = whole_rotation.count_on_embedded_cluster()
+    counted, heartbeats = whole_rotation.count_on_embedded_cluster()
     for name, bound in MOST_CALLS.items():
         assert 0 < counted[name] <= bound, name
+    assert min(later - earlier for earlier, later in pairwise(heartbeats)) >= timedelta(minutes=1)
 
 
 def our_share(nodes: int, *, slow_pods: bool = False) -> dict[str, float]:

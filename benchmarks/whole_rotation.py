@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter
 from dataclasses import replace
+from datetime import datetime
 from types import MappingProxyType
 from typing import Final
 
@@ -53,23 +55,36 @@ def report(calls: Counter[tuple[str, str]], rotations: int) -> dict[str, float]:
     return totals
 
 
+def _is_heartbeat(request: transport.Request) -> bool:
+    if request.method != "PATCH" or "/rotationpolicies/" not in request.url:
+        return False
+    return [each["path"] for each in json.loads(request.payload or b"[]")] == ["/status/lastSyncAt"]
+
+
 class _CountingStage(DirectStage):
     settings = MappingProxyType({"NODEROTATION_HISTORY": "true"})
 
     def __init__(self) -> None:
         super().__init__("measured", pace=replace(PACE, spread=0))
         self.counted = Counter[tuple[str, str]]()
+        self.heartbeats: list[datetime] = []
 
     @override
     def call_api(self, request: transport.Request) -> transport.Response:
-        if path := _PATH.search(request.url):
+        if _is_heartbeat(request):
+            # The stored time has whole seconds, and the next heartbeat counts from it.
+            self.heartbeats.append(self.now().replace(microsecond=0))
+        elif path := _PATH.search(request.url):
             verbs = {"GET": "get" if path["name"] else "list", "POST": "create"}
             self.counted[verbs.get(request.method, request.method.lower()), path["resource"]] += 1
         return super().call_api(request)
 
 
-def count_on_embedded_cluster() -> dict[str, float]:
-    """Rotate three nodes under a policy with default settings. Return the reads and writes of a rotation."""
+def count_on_embedded_cluster() -> tuple[dict[str, float], list[datetime]]:
+    """Rotate three nodes with default settings. Return a rotation's calls, and the times of the heartbeats.
+
+    The heartbeat is written with or without a rotation, so its count would only measure how long this runs.
+    """
     with capture_logs(), _CountingStage() as stage:
         driver = begin(stage, Shape(stateful=1, stateless=2))
         add_slow_workloads(driver.world, READY_AFTER)
@@ -83,4 +98,4 @@ def count_on_embedded_cluster() -> dict[str, float]:
         driver.ask()
         stage.pause(1800)
         driver.finish()
-        return report(stage.counted, len(driver.rotations()))
+        return report(stage.counted, len(driver.rotations())), stage.heartbeats
