@@ -68,7 +68,7 @@ def test_the_readme_counts_the_clusters_in_which_a_workload_fared_worse() -> Non
     ((stock, tuned),) = re.findall(
         r"in (\d+) clusters\*\*, and than with tuned Karpenter in (\d+)", measured
     )
-    assert (
-        f"in {ordinary} ordinary cluster, and in {stock} with incidents ({ordinary} and {tuned} against"
-        in " ".join(README.split())
-    )
+    assert re.findall(
+        r"in (\d+) ordinary clusters?, and in (\d+) with incidents \((\d+) and (\d+) against",
+        " ".join(README.split()),
+    ) == [(ordinary, stock, ordinary, tuned)]

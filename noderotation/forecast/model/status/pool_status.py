@@ -16,7 +16,7 @@ from hooks.rotation.checks.may_write.deregistration import attempt_time_limit, w
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.durations import ALWAYS, add_clamped, elapsed
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped, elapsed
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
@@ -82,6 +82,16 @@ class RotationProgress:
     """When the wait for the load balancers ends, if that wait has begun and the drain has not."""
     upcoming: Upcoming | None = None
 
+    def time_limit(self, now: datetime, assumed: timedelta | None = None) -> datetime | None:
+        """Return when the phase reaches its ``bound``, or the ``assumed`` one if it has none.
+
+        No limit applies once the Pods have left, and the instance is only slow to stop.
+        """
+        bound = self.bound or assumed
+        if not bound or is_shutting_down(self.rotation.claim, now):
+            return None
+        return add_clamped(now, bound - self.elapsed)
+
 
 @dataclass(frozen=True, slots=True)
 class PoolStatusReport:
@@ -138,19 +148,15 @@ class PoolStatusReport:
         return self.rotations[0].phase if self.rotations else Phase.IDLE
 
     def stuck_claims(self, now: datetime) -> list[Claim]:
-        """Return the NodeClaims whose removal needs attention.
-
-        The reason is ``DrainStuck`` even if the Pods have left, and the instance is only slow to stop.
-        """
+        """Return the NodeClaims whose removal needs attention."""
         if self.reason is not Reason.DRAIN_STUCK:
             return []
-        stuck = []
-        for each in self.rotations:
-            claim = each.rotation.claim
-            is_late = each.elapsed > (each.bound or ASSUMED_GRACE_PERIOD)
-            if each.phase is Phase.DRAINING and is_late and not is_shutting_down(claim, now):
-                stuck.append(claim)
-        return stuck
+        drains = (each for each in self.rotations if each.phase is Phase.DRAINING)
+        return [
+            each.rotation.claim
+            for each in drains
+            if (each.time_limit(now, ASSUMED_GRACE_PERIOD) or NEVER) < now
+        ]
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,7 +208,7 @@ def pool_status_of(
     outlook = outlook_of(last_lane, governed, decision, remaining, timers)
     upcoming = min(events, key=lambda each: each.at, default=None)
     if not rotations:
-        upcoming = upcoming_when_idle(decision.reason, outlook, now)
+        upcoming = upcoming_when_idle(decision.reason, outlook, queue.next_due, now)
     closed = tuple(closed_nodes_of(fleet, obs, policy))
     return PoolStatusReport(
         pool=pool.name,
@@ -313,7 +319,7 @@ def _upcoming(
     attempt = life.attempts[0] if life is not None and life.attempts else None
     if progress.phase is Phase.MOVING:
         return upcoming_in_move(fleet, rotation, policy, attempt, obs.now)
-    limit = min(_time_limits((progress,), progress.phase, obs.now), default=None)
+    limit = progress.time_limit(obs.now)
     if progress.phase is Phase.SURGING:
         return upcoming_in_surge(rotation, obs.pool, policy, limit or obs.now, obs.now)
     if limit is not None and limit > obs.now:
@@ -328,11 +334,8 @@ def _time_limits(
     rotations: Sequence[RotationProgress], phase: Phase, now: datetime
 ) -> list[datetime]:
     """Return when each rotation in the phase reaches its time limit, if it has one."""
-    return [
-        add_clamped(now, each.bound - each.elapsed)
-        for each in rotations
-        if each.phase is phase and each.bound and not is_shutting_down(each.rotation.claim, now)
-    ]
+    limits = (each.time_limit(now) for each in rotations if each.phase is phase)
+    return [limit for limit in limits if limit is not None]
 
 
 def _ends_of_moves(

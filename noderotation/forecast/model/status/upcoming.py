@@ -18,9 +18,6 @@ from noderotation.forecast.model.status.outlook import Outlook
 RETURN: Final = "return"
 _END_OF_WAIT: Final = {
     Reason.OUTSIDE_WINDOW: "window",
-    Reason.NO_CANDIDATE: "node due",
-    # A drift loop does not end by itself, but nodes still become due for their age.
-    Reason.DRIFT_LOOP: "node due",
     Reason.FROZEN: "pause ends",
 }
 
@@ -64,13 +61,17 @@ def upcoming_in_move(
     return None if attempt.end is None else Upcoming("move ends", attempt.end)
 
 
-def upcoming_when_idle(reason: Reason, outlook: Outlook, now: datetime) -> Upcoming | None:
+def upcoming_when_idle(
+    reason: Reason, outlook: Outlook, next_due: datetime | None, now: datetime
+) -> Upcoming | None:
     """Return the next event of a NodePool without a rotation in progress."""
     if reason in {Reason.ROTATION_STARTED, Reason.FORCEFUL_FALLBACK}:
         return Upcoming("rotation", now)
     # One wait can follow another, so the end of the first is of little use.
     if outlook.start is not None:
         return Upcoming("rotation", outlook.start)
-    if outlook.next is not None:
-        return Upcoming(_END_OF_WAIT.get(reason, "wait ends"), outlook.next)
-    return None
+    if outlook.next is None:
+        return None
+    # Nodes become due even during a wait that does not end by itself, such as a drift loop.
+    other = "node due" if outlook.next == next_due else "wait ends"
+    return Upcoming(_END_OF_WAIT.get(reason, other), outlook.next)
