@@ -199,10 +199,11 @@ def _statuses(
     names = {pool.name for pool in shown}
 
     def is_reported(node: SimulatedNode) -> bool:
-        due = node.due is not None and node.due <= now
         # A node with Jobs can be closed before it is due.
         closable = node.load.job_wait is not None and not node.generation
-        return node.claim.pool in names and (due or closable or expires_soon(node, now))
+        return node.claim.pool in names and (
+            node.is_due(now) or closable or expires_soon(node, now)
+        )
 
     states = initial_states_of(fleet, now, simulated)
     nodes = simulate_until(states, now, assumed, is_reported)

@@ -310,7 +310,7 @@ def _graceful_drain_notes(fleet: Fleet, comparison: Comparison) -> Iterator[str]
     rules = fleet.drain_rules
     if not (rules.is_preview or rules.has_settings):
         yield (
-            f"The input lacks the ConfigMap {names.NAMESPACE}/{names.DRAIN_CONFIG_MAP}, so the"
+            f"The ConfigMap {names.NAMESPACE}/{names.DRAIN_CONFIG_MAP} was not found, so the"
             " forecast assumes the graceful drain's default settings."
         )
     lacking = [

@@ -297,7 +297,7 @@ def _missing_input_notes(
     inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]
 ) -> Iterator[str]:
     if not inputs.claims:
-        yield "The input contains no NodeClaims, so there is nothing to plan."
+        yield "No NodeClaims were found, so there is nothing to plan."
         return
     if _are_handwritten(inputs.claims):
         yield "The NodeClaims have no status conditions, so the forecast assumes that all are Ready."
@@ -312,7 +312,7 @@ def _missing_input_notes(
             " or which Pods block a drain."
         )
     elif not by_kind["PodDisruptionBudget"]:
-        yield "The input contains no PodDisruptionBudgets, so the forecast assumes that none blocks a drain."
+        yield "No PodDisruptionBudgets were found, so the forecast assumes that none blocks a drain."
 
 
 def _past_timestamps(value: Json) -> Iterator[str]:

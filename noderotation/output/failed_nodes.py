@@ -33,7 +33,12 @@ def conditional(sentence: str, nodes: Sequence[FailedNode]) -> str:
 
 def condition(nodes: Sequence[FailedNode]) -> str:
     """Return the clause with which a promise about the failed nodes begins."""
-    return "If the retry succeeds" if len(nodes) == 1 else "If the retries succeed"
+    if len(nodes) > 1:
+        return "If the retries succeed"
+    # A failing move has not gone back yet, and needs no retry if its Pod recovers.
+    if nodes[0].last.kind is FailureKind.MOVE_FAILING:
+        return "If the failing move or its retry succeeds"
+    return "If the retry succeeds"
 
 
 def headline(nodes: Sequence[FailedNode]) -> str:
@@ -53,13 +58,17 @@ def headline(nodes: Sequence[FailedNode]) -> str:
 
 def describe(node: FailedNode, zone: tzinfo) -> str:
     """Return which node has failed, how often and why, when it is tried again, and what is at stake."""
-    sentences = (
+    sentences = [
         _what_happened(node, zone),
         node.last.cause,
         _next_attempt(node, zone),
         _stake(node, zone),
-        _other_nodes(node, zone),
-    )
+    ]
+    if any(claim.name == node.life.claim.name for claim in node.affected):
+        sentences.append(_other_nodes("The cause also affects", node, zone))
+    else:
+        # The user has asked about other nodes, and must first learn why this one matters.
+        sentences.insert(0, _other_nodes("The failure of another node affects", node, zone))
     return " ".join(filter(None, sentences))
 
 
@@ -101,11 +110,11 @@ def _stake(node: FailedNode, zone: tzinfo) -> str:
     return f"If no attempt succeeds, Karpenter expires the node on {expiry}."
 
 
-def _other_nodes(node: FailedNode, zone: tzinfo) -> str:
+def _other_nodes(opening: str, node: FailedNode, zone: tzinfo) -> str:
     others = [claim for claim in node.affected if claim.name != node.life.claim.name]
     if not others:
         return ""
-    text = f"The cause also affects {named('NodeClaim', (claim.name for claim in others), 2)}"
+    text = f"{opening} {named('NodeClaim', (claim.name for claim in others), 2)}"
     expiry = min(deadline(claim) or NEVER for claim in others)
     if expiry < (node.life.deadline or NEVER):
         return f"{text}, with an expiry on {local(expiry, zone)}."

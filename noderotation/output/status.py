@@ -45,7 +45,7 @@ def status_text(report: StatusReport, *, everything: bool = False) -> str:
     pools = report.pools
     now = report.now
     tables = [table_with_reasons(pools, now)] if everything else ever_shorter_tables(pools, now)
-    below_table = [paragraph(_REQUESTS, text, screen) for text in _doubts(pools)]
+    below_table = [paragraph(_REQUESTS, text, screen) for text in _doubts(pools, now)]
     if everything and any(each.policy for each in pools):
         below_table.append(paragraph(_NOTES, _LEGEND, screen))
     topics = [
@@ -67,11 +67,13 @@ def status_text(report: StatusReport, *, everything: bool = False) -> str:
     return "\n".join(fit_lines(one_screen(topics, screen, hint), terminal_width()))
 
 
-def _doubts(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
+def _doubts(pools: Sequence[PoolStatusReport], now: datetime) -> Iterator[str]:
     """Yield what the column DONE leaves out."""
     failed = [node for status in pools for node in status.failed if not node.last.is_abort]
-    if failed:
-        claims = named("NodeClaim", (node.life.claim.name for node in failed), 2)
+    # DONE counts only the due nodes. After a pin, for example, the failed node is no longer Drifted.
+    due = [node.life for node in failed if node.life.is_due(now)]
+    if due:
+        claims = named("NodeClaim", (life.claim.name for life in due), 2)
         yield f"DONE assumes that the next attempt on {claims} succeeds."
     if missing := {status.pool: status.missing for status in pools if status.missing}:
         yield (

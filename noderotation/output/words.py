@@ -490,16 +490,13 @@ def _describe_verification(verification: PendingVerification, now: datetime) -> 
     subject = f"The {kind} of NodeClaim {record.claim} is being verified."
     if verification.soaking:
         rest = roughly(verification.until - now)
-        return (
-            f"{subject} The workloads have recovered, and must stay Ready for another {rest}"
-            " (canarySoak)."
-        )
+        return f"{subject} The workloads have recovered, and must stay Ready for another {rest}."
     if not verification.awaited:
         return f"{subject} The workloads have recovered."
     left = verification.recovered_by - now
     limit = f"ends in {roughly(left)}" if left else "has passed"
     awaited = name_workloads(verification.awaited)
-    timeout = "time for a slow start" if verification.record.startups else "recoveryTimeout"
+    timeout = "time for a slow start" if verification.record.startups else "time to recover"
     return f"{subject} noderotation is waiting for {awaited} to recover. The {timeout} {limit}."
 
 

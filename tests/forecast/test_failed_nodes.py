@@ -127,6 +127,25 @@ def test_a_return_concerns_only_the_nodes_of_its_workload() -> None:
     assert "failedNodes" not in planned(*world, flags="--node c")
 
 
+def test_an_answer_about_an_affected_node_names_that_node_first() -> None:
+    world = [*returned(), node("b", "60h"), *pods("web", "b", 1)]
+    text = prose("plan --node b", *world)
+    assert text.index("NodeClaim b") < text.index("NodeClaim a")
+    text = prose("plan", *world)
+    assert text.index("NodeClaim a") < text.index("NodeClaim b")
+
+
+def test_a_failing_move_can_succeed_without_a_retry() -> None:
+    assert "If the failing move or its retry" in prose("status", *scouting())
+    assert "If the retry" in prose("status", *scouting(goes_back=True))
+
+
+def test_status_assumes_no_retry_of_a_node_that_is_no_longer_due() -> None:
+    assert "DONE assumes" in prose("status --all", *rolled_back())
+    young = node("a", "300h", marks=FAILED)
+    assert "DONE assumes" not in prose("status --all", policy(), pool(), young)
+
+
 def test_a_retry_in_progress_has_not_succeeded_yet() -> None:
     old = node("a", "40h", marks=FAILED | ours(state="pending", started_at=at("-1m")))
     world = (policy(), pool(marks=ours(active_rotation="a")), old)

@@ -131,7 +131,7 @@ def test_the_flags_preview_the_webhook() -> None:
 def test_a_note_names_what_the_dump_lacks() -> None:
     notes = str(planned(*BASE, WEBHOOK, ONE, STORING, pod("till", "a"))["notes"])
     assert "Add deploy,pvc to" in notes
-    assert "lacks the ConfigMap" in notes
+    assert "ConfigMap node-rotation-system/" in notes
 
 
 @pytest.mark.parametrize(

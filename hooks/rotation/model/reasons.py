@@ -401,7 +401,8 @@ class Reason(StrEnum):
     )
     NO_LONGER_DUE = stage(
         "NoLongerDue", Topic.END, OnDelete.STEP_BACK, event=None,
-        meaning="the node was being rotated because of drift, but no longer needs to be rotated",
+        meaning="the node was being rotated because of drift, but is no longer Drifted, or noderotation"
+            " has stopped rotating Drifted nodes, as in a drift loop",
     )
     GOVERNANCE_LOST = stage(
         "GovernanceLost", Topic.END, OnDelete.STOP, event=Event(On.POOL, "Warning"),

@@ -338,7 +338,7 @@ def _describe_last_wait(rotation: MovingRotation) -> str:
         return f"the Pods to leave Node {rotation.move.successor}"
     if rotation.is_complete and rotation.last_objection is not None:
         return f"the checks before the drain to pass ({rotation.last_objection.reason})"
-    return f"the end of safety.canarySoak at {format_timestamp(rotation.soak_ends)}"
+    return f"the moved Pods to stay healthy until {format_timestamp(rotation.soak_ends)}"
 
 
 def poll_delay(rotation: MovingRotation, move: MoveState) -> timedelta:

@@ -128,12 +128,23 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         )
         return postpone_attempt(rotation, reason, text.rstrip())
     if reason in _CANCELLATIONS:
-        return postpone_attempt(rotation, reason, _CANCELLATIONS[reason], needs_successor=False)
+        text = _explain_cancellation(reason, claim)
+        return postpone_attempt(rotation, reason, text, needs_successor=False)
     cleanup = unused_node_deletions(rotation.view.obs, claim, rotation.policy)
     if rotation.failed_pull is not None and not rotation.aborted:
         text = _explain_failed_pull(rotation.failed_pull.detail)
         return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
     return _end_overdue_or_aborted(rotation, reason, cleanup)
+
+
+def _explain_cancellation(reason: Reason, claim: Claim) -> str:
+    if reason is Reason.NO_LONGER_DUE and claim.drifted:
+        return (
+            "The rotation was rolled back, because noderotation has stopped rotating the NodePool's"
+            " Drifted nodes. Either the NodePool has a drift loop, or its policy no longer has"
+            " rotateDrifted"
+        )
+    return _CANCELLATIONS[reason]
 
 
 def _end_overdue_or_aborted(

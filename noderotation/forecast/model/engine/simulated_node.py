@@ -326,6 +326,10 @@ class SimulatedNode:
     drift_blocker: str = ""
     """Why Karpenter skips the Drifted node, as a clause. Empty if the node only waits for its turn."""
 
+    def is_due(self, now: datetime) -> bool:
+        """Return whether the node needs a rotation at ``now``."""
+        return self.due is not None and self.due <= now
+
     @property
     def rotation(self) -> Attempt | None:
         """The attempt that successfully rotates this node, or None if no attempt succeeds."""

@@ -185,7 +185,7 @@ def pool_status_of(
     governed = View(last_lane, fleet).governed
     policy = None if governed is None else governed.policy
     rotations = _rotations_in_progress(fleet, obs, policy, nodes)
-    remaining = [node for node in nodes if not node.generation and node.due and node.due <= now]
+    remaining = [node for node in nodes if not node.generation and node.is_due(now)]
     queue = _QueueStatus()
     if policy is not None:
         situation = _situation_of(last_lane, policy, nodes)
