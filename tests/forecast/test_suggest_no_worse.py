@@ -233,10 +233,19 @@ def a_fleet(chance: Random) -> tuple[list[Object], str]:
     return world, hours + (" --skip-pool p0" if count > 1 and chance.random() < 0.2 else "")
 
 
-def by_day(world: list[Object], after: list[Object]) -> list[str]:
+def with_drift_budget(world: list[Object], policy_names: dict[str, str]) -> set[str]:
+    """Return the NodePools that have the drift budget, or get it from the hook server."""
+    found = set()
+    for name, own in specs(world, "NodePool").items():
+        rules = specs(world)[policy_names[name]] if name in policy_names else {}
+        is_managed = rules.get("manageBudgets") and rules.get("rotateDrifted")
+        if is_managed or HOLD in own.get("disruption", {}).get("budgets", ()):
+            found.add(name)
+    return found
+
+
+def by_day(world: list[Object], blocked: set[str]) -> list[str]:
     """Return when Karpenter replaces Drifted nodes in the NodePools that get the drift budget."""
-    old, new = specs(world, "NodePool"), specs(after, "NodePool")
-    blocked = {name for name in new if old[name].get("disruption") != new[name].get("disruption")}
     plan = planned(*world, flags="--for 31d")
     replaced = (*plan.get("drifted", ()), *plan["karpenterAlone"].get("drifted", ()))
     starts = {
@@ -263,7 +272,7 @@ def judge(seed: int) -> str:
         assert f"--skip-pool {name}" not in flags or (own, was) == (new[name], becomes), seed
     saved = {}
     # A Drifted node that Karpenter no longer replaces by day makes up for one expiry.
-    drifts = by_day(world, after)
+    drifts = by_day(world, with_drift_budget(after, new) - with_drift_budget(world, old))
     for span in ("7d", "31d"):
         before, afterwards = expiries(world, span), expiries(after, span)
         for time, _ in afterwards:
@@ -301,7 +310,8 @@ def test_random_fleets_are_never_worse_off_and_many_improve(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     # In the fleets 19 and 29, the first proposal is worse than the existing policies.
-    outcomes = Counter(map(judge, sized([0, 1, 19, 29], soak=list(range(200)))))
+    # In the fleet 13, a node expires because the managed budgets keep Karpenter from replacing it by day.
+    outcomes = Counter(map(judge, sized([0, 1, 13, 19, 29], soak=list(range(200)))))
     with capsys.disabled():
         sys.stdout.write(f"\nsuggest for {outcomes.total()} fleets: {dict(outcomes)}\n")
     assert outcomes["fewer expiries"] >= outcomes.total() / 4
