@@ -111,7 +111,8 @@ def command(*, source: Source, request: Request, yes: bool, everything: bool, ou
     The command reads the given files, or else your cluster. It starts from the
     recommended set-up, and strengthens it until the forecast of `noderotation plan` passes. The default hours
     are every day from 02:00 to 06:00 UTC. If you have policies, the command starts from them: a flag that you
-    leave out keeps their value. It never proposes a change under which more nodes expire.
+    leave out keeps their value. It never proposes a change under which more nodes expire. A Drifted
+    node that Karpenter replaces outside the windows counts as an expired one.
 
     Standard output has only the policies, so save it as policies.yaml. Standard error has their benefit and
     cost, the steps to follow in their order, and what remains unsolved. The exit status
