@@ -69,6 +69,7 @@ def new_night(
 ) -> Iterator[Callable[[str], AwsNight]]:
     """Run noderotation, and yield a function that begins a scenario with a given name."""
     installation.allow_evictions()
+    installation.allow_patches()
     with HookServer(plane, installation) as server, recommended_drain(plane, installation):
         yield lambda name: AwsNight(RealStage(name, plane, history, server, crowded=True), cloud)
 
