@@ -235,9 +235,9 @@ def a_fleet(chance: Random) -> tuple[list[Object], str]:
 
 def with_drift_budget(world: list[Object], policy_names: dict[str, str]) -> set[str]:
     """Return the NodePools that have the drift budget, or get it from the hook server."""
-    found = set()
+    policies, found = specs(world), set()
     for name, own in specs(world, "NodePool").items():
-        rules = specs(world)[policy_names[name]] if name in policy_names else {}
+        rules = policies[policy_names[name]] if name in policy_names else {}
         is_managed = rules.get("manageBudgets") and rules.get("rotateDrifted")
         if is_managed or HOLD in own.get("disruption", {}).get("budgets", ()):
             found.add(name)
