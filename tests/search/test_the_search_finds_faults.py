@@ -245,8 +245,8 @@ def _awaits_replacement(rotation: MovingRotation) -> bool:
     return any(each.outstanding for each in rotation.workloads)
 
 
-def _only_with_a_record(reader: Any, write: Any, claim: Claim) -> Reason | None:
-    return None if claim.move is None else _UNFINISHED_MOVE(reader, write, claim)
+def _only_with_a_record(reader: Any, write: Any, lane: Any, claim: Claim) -> Reason | None:
+    return None if claim.move is None else _UNFINISHED_MOVE(reader, write, lane, claim)
 
 
 MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]] = {
