@@ -24,7 +24,16 @@ _SMALL_SAMPLE = [seed for seed in range(1, 13) if not is_large(seed)]
 _LATER_RESYNC = (
     "A rotation starts at a later resync. The twin delays resyncs, so seconds become minutes."
 )
-_KNOWN = {14: KnownFailure(_LATER_RESYNC, r"01-13: .* 4, 58, 34,.* without memory .* 4, 56, 8,")}
+_WINDOW_CLOSES = (
+    "A forced move starts minutes late, because the twin delays resyncs. The window then closes"
+    " before the deletion, which ends the drift deadline's last chance, on six nights in a row."
+)
+_KNOWN = {
+    14: KnownFailure(_LATER_RESYNC, r"01-13: .* 4, 56, 51,.* without memory .* 4, 57, 23,"),
+    18: KnownFailure(
+        _WINDOW_CLOSES, r"12-28: .* 4, 56, 24,.* without memory .* 12, 23, 4, 51, 20,"
+    ),
+}
 
 
 @contextmanager
