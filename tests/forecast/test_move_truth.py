@@ -215,7 +215,7 @@ def test_status_resume_and_abort_work_on_a_running_cluster() -> None:
         assert f"Ended the wait of NodeClaim {old}" in stage.command("resume", "w0").output
         stage.pause(4 * 60)
         move = status()["rotations"][0]["move"]
-        assert (move["movedPods"], "canarySoak" in move["awaited"]) == (2, True)
+        assert (move["movedPods"], "stay healthy" in move["awaited"]) == (2, True)
         assert stage.command("abort", "w0").status == 0
         stage.pause(30)
         # The old node is uncordoned at once, and stays the way back until the soak is over.
