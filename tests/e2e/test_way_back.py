@@ -66,6 +66,7 @@ def pause_in_an_outage(night: BadNight) -> None:
     night.command("pause", "--for=2h")
     night.wait_until("the old node is uncordoned", lambda: not night.is_cordoned(node))
     night.let_karpenter_act()
+    assert node not in [pod["spec"]["nodeName"] for pod in night.world.pods()]
     night.end_recovery_timeout()
     _database_is_back(night, node)
 
@@ -103,10 +104,13 @@ def _only_the_scout_stops(night: BadNight) -> None:
 
 
 def _take_a_database_down(night: BadNight) -> str:
-    """Move a node's only Pod while the registry is down, and return the name of the empty node."""
+    """Move a node's only Pod to a node that rejects it, and return the name of the empty node.
+
+    After a failed pull, the Pod would go back at once, before any command.
+    """
     night.create_pool()
     node = night.add_node(night.database("db", "2500m"))
-    night.registry.is_down = True
+    night.release_image({REJECTED_IMAGES: IMAGE})
     night.move_until_a_pod_fails()
     assert night.stopped() == ["db"]
     return node
