@@ -1,4 +1,4 @@
-"""The moves, returns and holds that a release records in ``moves.json``, and how they continue.
+"""The moves, returns, holds and repairs that a release records in ``moves.json``, and how they continue.
 
 A release records no course for these clusters, because a later one may judge and stop a move differently.
 ``test_moves.py`` asserts their outcomes instead.
@@ -10,12 +10,15 @@ import json
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from typing_extensions import override
+
 from hooks import names
+from hooks.cluster.errors import Refused
 from hooks.rotation.model.holds import QueryResult
 from tests.compatibility.clusters import Cluster, Json, Objects
 from tests.compatibility.marks import SYNCED_POOL, left, note
 from tests.compatibility.rotations import QUIET, Continuation, prometheus_returns
-from tests.compatibility.safeguard_journeys import after
+from tests.compatibility.safeguard_journeys import after, fail
 from tests.compatibility.safeguards import Guarded, distinct_states
 from tests.compatibility.surface.telling import listening, reported_events
 from tests.support import move_journeys as move
@@ -30,20 +33,31 @@ from tests.support.happenings import (
     on,
     wait,
 )
-from tests.support.live import CLAIM, POD, POOL
+from tests.support.live import CLAIM, DEPLOYMENT, POD, POOL, REPLICASET
 from tests.support.mishaps import Happening, Journey, Run
 from tests.support.move_surroundings import MoveSurroundings
 from tests.support.rollouts import SINGLE
-from tests.support.safety_journeys import failing, pods_start
+from tests.support.safety_journeys import LATER, failing, pods_start
 from tests.support.stage import Stage
 from tests.support.surroundings import later
-from tests.support.workloads import app_of, is_ready, replica, with_replicas
-from tests.support.world import World
+from tests.support.workloads import (
+    WorldWithReplicaSets,
+    app_of,
+    give_old_image,
+    is_ready,
+    protected,
+    replica,
+    set_drifted,
+    sibling,
+    with_replicas,
+)
+from tests.support.world import DUE, YOUNG, World, node, nodeclaim
 
 FIRING: Final = QueryResult('ALERTS{severity="critical"}')
 UNREACHABLE: Final = QueryResult(error="the connection was refused")
 SCOUTS: Final = frozenset({"web", SINGLE})
 """The workloads whose Pods move first in these journeys."""
+WIDE: Final = "wide"
 
 
 def move_of(objects: Objects) -> Json:
@@ -54,12 +68,76 @@ def move_of(objects: Objects) -> Json:
     return record
 
 
+def _stoppable(pod: Json) -> Json:
+    """Give the Pod a grace period, without which the surroundings would not see its eviction."""
+    pod["spec"]["terminationGracePeriodSeconds"] = 30
+    return pod
+
+
 def _idle() -> World:
     world = scene.idle(strategy="MoveFirst", cooldownAfter="0s", safety=move.TIMES)
     scene.drop(world.pods, "web-1")
-    pod = replica("web", "old")
-    pod["spec"]["terminationGracePeriodSeconds"] = 30
-    return with_replicas(world, pod)
+    return with_replicas(world, _stoppable(replica("web", "old")))
+
+
+def _dead_pod_by_day() -> World:
+    """Return a world whose Drifted node runs ``mail``, and a Pod of ``web`` that hung before the drift."""
+    world = _idle()
+    spec = world.policies[0]["spec"]
+    spec["maintenanceWindows"][0] |= {"start": "23:00", "end": "23:59"}
+    spec |= {"rotateDrifted": True, "drift": {"repairOutsideWindows": True}}
+    world.claims[0] = nodeclaim("old", created=YOUNG)
+    give_old_image(world.claims[0])
+    set_drifted(world.claims[0], "2026-11-29T19:55:00Z")
+    (ready,) = world.pods[-1]["status"]["conditions"]
+    ready |= {"status": "False", "lastTransitionTime": "2026-11-29T19:30:00Z"}
+    world.pods[-1]["status"]["startTime"] = DUE
+    return with_replicas(world, _stoppable(replica("mail", "old")))
+
+
+class _HungOnTheOldNode(MoveSurroundings):
+    """Surroundings in which a Pod that has hung on the old node stays so."""
+
+    @override
+    def _can_start(self, pod: Json) -> bool:
+        is_hung = pod["metadata"]["creationTimestamp"] == DUE
+        return not is_hung and super()._can_start(pod)
+
+
+class _WorldWithWideDeployment(WorldWithReplicaSets):
+    @override
+    def live(self) -> dict[str, dict[str, Json]]:
+        objects = super().live()
+        deployment = objects[REPLICASET].pop(f"default/{WIDE}") | {"kind": "Deployment"}
+        return objects | {DEPLOYMENT: {f"default/{WIDE}": deployment}}
+
+
+def _shared_deployment() -> World:
+    """Return a world in which two lanes share a Deployment, which has half its Pods on the due nodes."""
+    shares = {"parallelism": 2, "maxUnavailable": "50%"}
+    world = scene.idle(strategy="MoveFirst", cooldownAfter="0s", safety=move.TIMES, **shares)
+    scene.drop(world.pods, "web-1")
+    world.claims.append(nodeclaim("other", created=LATER))
+    world.nodes.append(node("other", created=LATER))
+    pods = [replica(WIDE, host) for host in ("old", "other", "young")]
+    pods.append(sibling(replica(WIDE, "young")))
+    for pod in map(_stoppable, pods):
+        pod["metadata"]["labels"][names.POD_TEMPLATE_HASH_LABEL] = "5d8f7"
+        pod["metadata"]["ownerReferences"][0]["name"] = f"{WIDE}-5d8f7"
+    return _WorldWithWideDeployment(**vars(with_replicas(world, *pods)))
+
+
+def _consenting_pod() -> World:
+    world = _idle()
+    protected(world.pods[-1])["metadata"]["annotations"][names.MOVE_IN_WINDOW] = names.TRUE
+    return world
+
+
+def _managed_budgets() -> World:
+    world = _idle()
+    world.policies[0]["spec"] |= {"manageBudgets": True, "rotateDrifted": True}
+    world.pool["spec"]["disruption"]["consolidationPolicy"] = "WhenEmptyOrUnderutilized"
+    return world
 
 
 def _add_query(run: Run) -> None:
@@ -118,6 +196,16 @@ _JOURNEYS: Final = (
         *_END_OF_HOLD,
     ),
     _journey("hold in a soak", move.new_image, *on(_soaks, _add_query), *_END_OF_HOLD),
+    Journey("repair", _dead_pod_by_day, surroundings=_HungOnTheOldNode),
+    _journey("shares", _shared_deployment),
+    _journey("move in window", _consenting_pod),
+    _journey("managed budgets", _managed_budgets),
+    _journey(
+        "refused budgets",
+        _managed_budgets,
+        *on(always, fail("patch nodepools", Refused(403, "denied"))),
+        *on(after("20:00:01"), delete_policy),
+    ),
 )
 _FAILED_QUERY: Final = _journey("failed query", _idle, *on(always, _add_query), *_END_OF_HOLD)
 
@@ -165,6 +253,12 @@ class Moving(Continuation):
         end = later(self.cluster.now, 60 * minutes)
         while self.cluster.now < end:
             self.turn()
+
+
+class Repairing(Moving):
+    """A continuation in which the dead Pod on the old node never recovers."""
+
+    surroundings = _HungOnTheOldNode
 
 
 def reports(clusters: Iterable[Cluster]) -> Json:

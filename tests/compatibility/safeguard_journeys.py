@@ -189,7 +189,9 @@ def _add_cooling_pool(run: Run) -> None:
     run.cluster.objects[POOL]["batch"] = other
 
 
-def _fail(verb: str, error: ClusterError) -> Callable[[Run], None]:
+def fail(verb: str, error: ClusterError) -> Callable[[Run], None]:
+    """Return the change after which each call with this verb fails."""
+
     def fault(called: str, _name: str) -> None:
         if called == verb:
             raise error
@@ -264,7 +266,7 @@ JOURNEYS: Final = (
         "unknown health",
         _two_idle_nodes,
         (
-            *on(always, _fail("get replicasets", Unavailable("the connection was reset"))),
+            *on(always, fail("get replicasets", Unavailable("the connection was reset"))),
             *on(after("20:00:05"), delete_policy),
         ),
     ),
@@ -283,7 +285,7 @@ JOURNEYS: Final = (
         _degraded_during_the_surge,
         (*on(always, safety.failing("web")), *on(announced("RotationPostponed"), delete_policy)),
     ),
-    Journey("refused write", scene.idle, on(always, _fail("patch nodes", Refused(403, "denied")))),
+    Journey("refused write", scene.idle, on(always, fail("patch nodes", Refused(403, "denied")))),
     Journey("requested", _requested),
     Journey("watch", lambda: safety.unproven(safety.two_nodes())),
     Journey("long grace", _slow_to_stop),

@@ -33,6 +33,7 @@ KEYS: Final = frozenset(
             "longest-grace",
             "failure-cause",
             "rotate-now",
+            "repair",
         ),
     )
 )

@@ -1,4 +1,4 @@
-"""The moves, returns and holds that a release stored end with the outcomes that users rely on.
+"""The moves, returns, holds and repairs that a release stored end with the outcomes that users rely on.
 
 The tests assert where the Pods run and which nodes remain, and not the steps that lead there.
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from datetime import datetime
 from functools import partial
 from pathlib import Path
 
@@ -16,10 +17,19 @@ from structlog.testing import capture_logs
 from hooks.protocol.records import valid_record
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.state.records import to_annotation
+from noderotation.simulator.cluster.karpenter.disruption.budgets import allowed
 from tests.compatibility import releases
 from tests.compatibility.clusters import Cluster, Objects, read
 from tests.compatibility.marks import PREFIX, left, note
-from tests.compatibility.moves import FIRING, SCOUTS, UNREACHABLE, Moving, move_of, reports
+from tests.compatibility.moves import (
+    FIRING,
+    SCOUTS,
+    UNREACHABLE,
+    Moving,
+    Repairing,
+    move_of,
+    reports,
+)
 from tests.compatibility.promise import broken
 from tests.compatibility.rotations import QUIET
 from tests.support.live import CLAIM, DEPLOYMENT, NODE, POD, POOL
@@ -205,6 +215,41 @@ def test_a_hold_lasts_until_its_query_returns_nothing(stored: Cluster) -> None:
 @each("hold in mid-move", lambda stored: _unready(stored.objects))
 def test_a_pod_that_fails_during_a_hold_goes_back(stored: Cluster) -> None:
     _assert_has_gone_back(Moving(stored, FIRING, SCOUTS), stored)
+
+
+@each("repair", since=(0, 7))
+@pytest.mark.slow_except(one_in=2)
+def test_a_repair_finishes_without_a_window(stored: Cluster) -> None:
+    course = Repairing(stored)
+    _assert_is_rotated(course)
+    assert len(set(course.cluster.evicted)) == len(course.cluster.evicted)
+
+
+@each("shares|move in window", since=(0, 7))
+@pytest.mark.slow_except(one_in=4)
+def test_a_move_with_a_share_or_a_consenting_pod_completes(stored: Cluster) -> None:
+    course = Moving(stored)
+    _assert_is_rotated(course)
+    assert "other" not in course.cluster.objects[CLAIM]
+    assert "MoveReturned" not in course.told()
+
+
+@each("managed budgets|refused budgets", since=(0, 7))
+@pytest.mark.slow_except(one_in=4)
+def test_managed_budgets_keep_blocking_drift_and_can_be_handed_back(stored: Cluster) -> None:
+    course = Moving(stored)
+    _assert_is_rotated(course)
+    pool = course.cluster.pool
+    assert not allowed(pool, 10, "Drifted", datetime.fromisoformat(course.cluster.now))
+    assert note(pool, "budgets-refused") is None
+
+    course.cluster.policies["api"]["spec"]["manageBudgets"] = False
+    course.cluster.touch(course.cluster.policies["api"])
+    course.to_rest()
+    assert all(
+        "schedule" not in each for each in course.cluster.pool["spec"]["disruption"]["budgets"]
+    )
+    assert note(course.cluster.pool, "managed-budgets") is None
 
 
 @pytest.mark.slow

@@ -33,8 +33,8 @@ from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import SAFETY
 from tests.shipped.test_guides import NOON, zone_at
 
-PREVIOUS_RELEASE: Final = "872559e9"
-"""The commit of release 0.6.0."""
+PREVIOUS_RELEASE: Final = "73e20ce7"
+"""The commit of release 0.7.0."""
 SUGGESTED: Final = "suggested-pool"
 
 
