@@ -105,7 +105,7 @@ def test_suggest_starts_from_it() -> None:
     assert "recommended=true" in install["commands"][0]
 
 
-@pytest.mark.parametrize(("seed", "group"), [(2, Group.INCIDENTS), (3, Group.ORDINARY)])
+@pytest.mark.parametrize(("seed", "group"), [(2, Group.BAD_IMAGE), (3, Group.ORDINARY)])
 def test_the_twins_headline_has_it(seed: int, group: Group) -> None:
     cluster = draw_cluster(seed)
     assert group_of(seed) is group

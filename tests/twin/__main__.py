@@ -17,7 +17,7 @@ import structlog
 from noderotation.simulator.cluster.objects import name_of
 from tests.support.known_failures import KnownFailure, unexpected
 from tests.twin.clusters import Group, Setup
-from tests.twin.drawing import draw_cluster, group_of, is_large
+from tests.twin.drawing import draw_cluster, draw_still_cluster, group_of, is_large
 from tests.twin.known_breaches import KNOWN_BREACHES
 from tests.twin.measures import ROTATED, explained_outages, missed_targets
 from tests.twin.playing import play_all
@@ -32,7 +32,7 @@ _FEWEST_TO_COMPARE = 100
 
 
 def _judge(variant: Variant, seed: int, *, exact: bool, story: bool) -> Result:
-    cluster = variant.applied_to(draw_cluster(seed))
+    cluster = variant.applied_to((draw_still_cluster if variant.still else draw_cluster)(seed))
     runs = play_all(cluster, exact=exact)
     if story:
         stories = (f"{setup.value}:\n{_story(run)}" for setup, run in runs.items())
@@ -55,6 +55,7 @@ def _story(run: Timeline) -> str:
         )
         for each in run.stops
     ]
+    lines += [(e.at, f"  A dead Pod of {e.app} is evicted") for e in run.evictions_without_a_move]
     lines += [(each.period.start, f"  {each}") for each in explained_outages(run)]
     lines += [(each.at, f"Page: {each.alert} {each.pool}") for each in run.pages]
     lines += [(each.at, f"The administrator runs: {each.text}") for each in run.commands]
@@ -128,6 +129,7 @@ def _problems(results: Sequence[Result]) -> list[str]:
 @click.option("--rotations", default=0, help="Ignore --clusters, and end after so many rotations.")
 @click.option("--jobs", type=click.IntRange(1), help="The number of worker processes.")
 @click.option("--recommended", is_flag=True, help="Give every cluster the recommended set-up.")
+@click.option("--still", is_flag=True, help="Give every seed its cluster with a fixed load.")
 @click.option("--move-first", is_flag=True, help="Force MoveFirst and the graceful drain.")
 @click.option(
     "--reserve",
@@ -162,7 +164,13 @@ def main(
         wanted = (seed for seed in count(first) if group in {None, group_of(seed).value})
         seeds = list(islice(wanted, rotations or clusters))
         recommended = flags.pop("recommended")
-        variant = Variant(flags.pop("move_first"), reserve, recommended, max_age=recommended)
+        variant = Variant(
+            flags.pop("move_first"),
+            reserve,
+            recommended,
+            max_age=recommended,
+            still=flags.pop("still"),
+        )
         name = "-".join(filter(None, (group, variant.name)))
         results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, name)
     click.echo("\n".join((*report(results), "")))

@@ -2,7 +2,8 @@
 
 The administrator learns of a fault only from an alert that names a workload which the fault has hit. The
 team's own alarm rings for a crash loop, and for an outage that has lasted 15 minutes. The other pages are
-noderotation's critical alerts. Its warnings about workloads are read at 09:00 on working days.
+noderotation's critical alerts. Its warnings about workloads are read at 09:00 on working days. In a moving
+cluster, so is the team's own warning about a workload that lacks Pods.
 
 Faulty nodes can outlast the repair. The administrator then deletes them by hand, and runs no command of
 noderotation. With ``Cluster.follows_status``, the administrator instead does only what ``status`` advises.
@@ -26,7 +27,7 @@ from noderotation.simulator.cluster.objects import (
 from noderotation.simulator.cluster.store.store import StoreEvent
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
-from tests.twin.clusters import DAY, MINUTE, Cluster
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Cluster
 from tests.twin.pager import Pager
 from tests.twin.status_reader import StatusReader
 from tests.twin.timeline import (
@@ -38,6 +39,7 @@ from tests.twin.timeline import (
     Page,
     is_serving,
     is_work,
+    time_of,
 )
 
 PATIENCE = 15 * MINUTE
@@ -54,6 +56,8 @@ class Fault:
     """Returns whether a Pod fails because of this fault."""
     takes: timedelta
     repair: Callable[[], object]
+    image: str = ""
+    """The image that causes the fault, if an alert that names it is enough."""
     victims: set[str] = field(default_factory=set)
     """The workloads that the fault has hit so far."""
 
@@ -81,10 +85,19 @@ class Administrator:
         """The nodes that are known to be faulty, and that may be deleted if a workload cannot wait."""
         self._overdue_nodes: set[str] = set()
         self._next_deletion = stage.now()
+        self._last_repair = stage.now()
         self._reader: StatusReader | None = None
         if cluster.follows_status:
             self._reader = StatusReader(stage, self.commands, self._is_alarmed)
         stage.cluster.store.listeners.append(self._observe)
+        if cluster.spot_pools:
+            stage.cluster.at(_next_working_morning(MONDAY), self._look_for_short_workloads)
+
+    @property
+    def has_work(self) -> bool:
+        """Whether a fault has hit a workload and awaits its repair, or was repaired in the last hours."""
+        is_recent = self._stage.now() - self._last_repair < 2 * HOUR
+        return is_recent or any(fault.victims for fault in self._repairs)
 
     def expect(self, fault: Fault) -> None:
         """Repair the fault once an alarm has led to it."""
@@ -95,6 +108,7 @@ class Administrator:
         if fault in self._repairs:
             del self._repairs[fault]
             fault.repair()
+            self._last_repair = self._stage.now()
             self._read_status(after=PATIENCE)
 
     def replace_faulty_nodes(self, nodes: Collection[str]) -> None:
@@ -133,6 +147,9 @@ class Administrator:
             self._after(PATIENCE, self._answer_alarms)
         if is_terminating(pod):
             self._crash_loops.pop(uid_of(pod), None)
+        elif self._cluster.spot_pools and needs == "0":
+            # The alarm of an app that is always sick has long been silenced.
+            pass
         elif is_crash_looping(pod) and restarts_of(pod) >= _RESTARTS_OF_A_CRASH_LOOP:
             self._crash_loops[uid_of(pod)] = app
             self._after(timedelta(0), self._answer_alarms)
@@ -172,6 +189,16 @@ class Administrator:
             if fault.victims & self.pager.warned:
                 self._plan_repair(fault, fault.takes)
 
+    def _look_for_short_workloads(self) -> None:
+        """Read the team's own warning about Pods that have been missing for a while."""
+        now = self._stage.now()
+        pods = (pod for pod in self._api.find("Pod") if is_work(pod) and not is_serving(pod))
+        missing = [pod for pod in pods if now - time_of(pod) >= PATIENCE]
+        for fault in self._repairs:
+            if any(map(fault.hits, missing)):
+                self._plan_repair(fault, fault.takes)
+        self._after(_next_working_morning(now + MINUTE) - now, self._look_for_short_workloads)
+
     def _look_for_causes(self) -> None:
         failing = self._workloads_with_alarms()
         # Workloads that fail together cause one page.
@@ -188,7 +215,10 @@ class Administrator:
                 self._plan_repair(fault, fault.takes)
 
     def _pages_about(self, fault: Fault) -> list[Page]:
-        return [page for page in self.pager.firing if page.names_any_of(fault.victims)]
+        def is_about_it(page: Page) -> bool:
+            return page.names_any_of(fault.victims) or f"'{fault.image}'" in page.text
+
+        return list(filter(is_about_it, self.pager.firing))
 
     def _plan_repair(self, fault: Fault, takes: timedelta) -> None:
         planned = self._repairs[fault]

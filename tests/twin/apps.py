@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from copy import copy
 from datetime import datetime, timedelta
 from functools import partial
 
@@ -46,6 +47,15 @@ class App:
         self.api.apply_objects(
             {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
         )
+
+    def other(self, name: str = "", pool: str = "") -> App:
+        """Return the means of another workload, or of this one in another NodePool."""
+        other = copy(self)
+        other.name, other.pool = name or self.name, pool or self.pool
+        return other
+
+    def in_every_pool(self) -> list[App]:
+        return [self.other(pool=name_of(pool)) for pool in self.api.find("NodePool")]
 
     def declare(self, *, needs: int = 1, lasting: bool = False) -> None:
         """Record the truth for the verdict. See :data:`NEEDS` and :data:`LASTING`."""
@@ -153,10 +163,10 @@ class App:
         return undo
 
     def needs_repair(
-        self, hits: Callable[[Object], bool], takes: timedelta, repair: Action
+        self, hits: Callable[[Object], bool], takes: timedelta, repair: Action, image: str = ""
     ) -> Fault:
         """Let the administrator repair a fault, once it has been noticed."""
-        fault = Fault(hits, takes, repair)
+        fault = Fault(hits, takes, repair, image)
         self.administrator.expect(fault)
         return fault
 

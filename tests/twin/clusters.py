@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from tests.twin.apps import App
 
 POOL, SECOND_POOL = "twin", "second"
+SYSTEM_POOL, BATCH_POOL = "system", "batch"
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 MONDAY = datetime(2026, 12, 7, tzinfo=UTC)
 """The midnight at which every cluster begins."""
@@ -32,12 +33,18 @@ class Setup(Enum):
 
 
 class Group(Enum):
-    """The kinds of random cluster. The first two have the recommended set-up."""
+    """The kinds of random cluster. All but the last two have the recommended set-up."""
 
     ORDINARY = "ordinary"
-    """Good nodes, a good image each week, and a few untidy apps."""
+    """A moving cluster, which grows by day and shrinks at night. It gets good images."""
+    BAD_IMAGE = "bad-image"
+    """A moving cluster that gets a bad image."""
     INCIDENTS = "incidents"
-    """Awkward workloads, and incidents such as a bad image."""
+    """A moving cluster with an awkward workload, and an incident that no image has caused."""
+    STILL_ORDINARY = "still-ordinary"
+    """A fixed load, good nodes, a good image each week, and a few untidy apps."""
+    STILL_INCIDENTS = "still-incidents"
+    """A fixed load, awkward workloads, and incidents such as a bad image."""
     DEFAULT_POLICY = "default-policy"
     """Incidents, under a policy that has only a selector and windows."""
     RANDOM_POLICY = "random-policy"
@@ -84,6 +91,9 @@ class Cluster:
     reserve: timedelta = timedelta(0)
     """By how much ``expireAfter`` exceeds ``lifetime`` in the run with noderotation."""
     seed: int = 0
+    group: Group = Group.STILL_INCIDENTS
+    spot_pools: Sequence[str] = ()
+    """The NodePools that buy spot nodes. Only a moving cluster has any."""
 
     @property
     def pools(self) -> list[str]:

@@ -9,6 +9,7 @@ from random import Random
 from typing import NamedTuple
 
 from tests.scenarios.stage import Object
+from tests.twin import moving
 from tests.twin.catalogue import (
     AWKWARD,
     BROKEN,
@@ -18,6 +19,7 @@ from tests.twin.catalogue import (
     busy_ci,
 )
 from tests.twin.clusters import (
+    BATCH_POOL,
     DAY,
     EVERY_DAY,
     HOUR,
@@ -25,12 +27,14 @@ from tests.twin.clusters import (
     MONDAY,
     POOL,
     SECOND_POOL,
+    SYSTEM_POOL,
     Arrival,
     Cluster,
     Group,
     Period,
 )
 from tests.twin.incidents import INCIDENTS, SOAK_INCIDENTS, bad_image_and_edits, template_edits
+from tests.twin.moving_incidents import BAD_IMAGES, OTHER_INCIDENTS
 from tests.twin.ordinary import HEALTHY, UNTIDY, WEEK, weekly_images
 from tests.twin.variants import Variant
 
@@ -42,14 +46,22 @@ _CALENDARS = (
     (("Wed", "Sat"), 14 * DAY),
 )
 """The days that have a window, and the nodes' ``expireAfter``. A pool for CI has the first calendar."""
-_GROUPS = (
-    *(Group.RANDOM_POLICY, Group.DEFAULT_POLICY, Group.INCIDENTS, Group.ORDINARY),
-    *(Group.INCIDENTS, Group.INCIDENTS, Group.INCIDENTS, Group.ORDINARY),
+_STILL_GROUPS = (
+    *(Group.RANDOM_POLICY, Group.DEFAULT_POLICY, Group.STILL_INCIDENTS, Group.STILL_ORDINARY),
+    *(Group.STILL_INCIDENTS, Group.STILL_INCIDENTS, Group.STILL_INCIDENTS, Group.STILL_ORDINARY),
 )
-"""The groups of eight consecutive seeds."""
+"""The groups of eight consecutive seeds, if no cluster is to move."""
+_MOVING_GROUPS = {
+    **dict.fromkeys((3, 7, 11), Group.ORDINARY),
+    **dict.fromkeys((2, 5, 6, 10, 13), Group.BAD_IMAGE),
+    14: Group.INCIDENTS,
+}
+"""The places, among sixteen consecutive seeds, at which a moving cluster replaces the still one."""
 _OUTAGE_REPAIRS = (HOUR, 2 * HOUR, 6 * HOUR)
 _SHARE_WITH_DEFAULT_CONSOLIDATION = 0.75
 _SHARE_OF_UNTIDY_APPS = 0.06
+_SHARE_OF_MOVING_CLUSTERS_WITH_AN_UNTIDY_APP = 0.5
+_INTERRUPTIONS_A_WEEK = 3
 _LARGE_CALENDARS = (EVERY_DAY, EVERY_DAY, ("Mon", "Wed", "Fri"), ("Wed", "Sat"))
 _LARGE_LIFETIME = 720 * HOUR
 _ONLY_IN_SMALL_CLUSTERS = (busy_ci, template_edits, bad_image_and_edits)
@@ -58,12 +70,16 @@ _MILLICORES_OF_A_FULL_NODE = 3500
 
 
 def group_of(seed: int) -> Group:
-    return _GROUPS[seed % len(_GROUPS)]
+    return _MOVING_GROUPS.get(seed % 16) or _still_group_of(seed)
+
+
+def _still_group_of(seed: int) -> Group:
+    return _STILL_GROUPS[seed % len(_STILL_GROUPS)]
 
 
 def is_large(seed: int) -> bool:
-    """Return whether the seed's cluster has about ten nodes or more, which live for 720 hours."""
-    return group_of(seed) is Group.ORDINARY or seed % 9 == 5
+    """Return whether the seed's still cluster has about ten nodes or more, which live for 720 hours."""
+    return _still_group_of(seed) is Group.STILL_ORDINARY or seed % 9 == 5
 
 
 def _follows_status(seed: int) -> bool:
@@ -71,8 +87,8 @@ def _follows_status(seed: int) -> bool:
 
     The draw has random numbers of its own, so it is independent of everything else in the cluster.
     """
-    block, place = divmod(seed, len(_GROUPS))
-    places = [number for number, group in enumerate(_GROUPS) if group is Group.INCIDENTS]
+    block, place = divmod(seed, len(_STILL_GROUPS))
+    places = [n for n, group in enumerate(_STILL_GROUPS) if group is Group.STILL_INCIDENTS]
     return place in Random(f"{block} administrator").sample(places, len(places) // 2)
 
 
@@ -88,10 +104,62 @@ class _Frame(NamedTuple):
 
 def draw_cluster(seed: int) -> Cluster:
     """Return the cluster of a seed."""
-    lot = _Lot(seed)
     group = group_of(seed)
-    cluster = _draw_ordinary(lot) if group is Group.ORDINARY else _draw_incidents(lot, seed)
-    cluster = replace(cluster, seed=seed, outage_repair=lot.choice(_OUTAGE_REPAIRS))
+    if group not in _MOVING_GROUPS.values():
+        return draw_still_cluster(seed)
+    lot = _Lot(seed)
+    cluster = replace(
+        _draw_moving(lot, group).with_default_consolidation(),
+        seed=seed,
+        group=group,
+        outage_repair=lot.choice(_OUTAGE_REPAIRS),
+        follows_status=group is not Group.ORDINARY,
+    )
+    return Variant(recommended=True, max_age=True).applied_to(cluster)
+
+
+def _draw_moving(lot: _Lot, group: Group) -> Cluster:
+    """Draw about six nodes at night and fifteen by day. The first image comes at any hour, on any day."""
+    first = lot.randrange(7) * DAY + 9 * HOUR
+    lot.fill(2, moving.STEADY, first, 10 * MINUTE, SYSTEM_POOL)
+    lot.fill(1, moving.STEADY, first, 10 * MINUTE)
+    for _ in range(lot.randint(3, 4)):
+        lot.add(lot.choice(moving.AUTOSCALED), first, 10 * MINUTE)
+    lot.add(lot.choice(moving.BATCH), first, 10 * MINUTE, BATCH_POOL)
+    for entry in lot.choices(moving.SICK, k=lot.randint(2, 3)):
+        lot.add(entry, first, 10 * MINUTE, lot.choice((POOL, SYSTEM_POOL)))
+    settled = first + DAY + 15 * HOUR
+    observed = 5 * DAY
+    if group is Group.ORDINARY:
+        if lot.random() < _SHARE_OF_MOVING_CLUSTERS_WITH_AN_UNTIDY_APP:
+            lot.add(lot.choice(UNTIDY), first, 10 * MINUTE, SYSTEM_POOL)
+        lot.add(Entry(moving.good_image, {}), settled, DAY)
+        observed = WEEK + DAY
+    elif group is Group.BAD_IMAGE:
+        lot.add(lot.choice((BAD_IMAGES[0], *BAD_IMAGES)), settled, DAY)
+    else:
+        lot.add(lot.choice(_affordable(AWKWARD)), first, 10 * MINUTE, SYSTEM_POOL)
+        lot.add(lot.choice((OTHER_INCIDENTS[-1], *OTHER_INCIDENTS)), settled, DAY)
+    duration = lot.arrivals[-1].after + observed
+    count = round(_INTERRUPTIONS_A_WEEK * (duration - first) / WEEK)
+    moments = tuple((lot.random() * (duration - first), lot.random()) for _ in range(count))
+    lot.add(Entry(moving.spot_interruptions, {"moments": (moments,)}), first, MINUTE)
+    return Cluster(
+        lot.arrivals,
+        duration=duration,
+        lifetime=_LARGE_LIFETIME,
+        grace=lot.choice((HOUR, HOUR, DAY, None)),
+        days=lot.choice((EVERY_DAY, EVERY_DAY, *_LARGE_CALENDARS)),
+        spot_pools=moving.SPOT_POOLS,
+    )
+
+
+def draw_still_cluster(seed: int) -> Cluster:
+    """Return the seed's cluster with a fixed load. Every seed has one."""
+    lot = _Lot(seed)
+    group = _still_group_of(seed)
+    cluster = _draw_ordinary(lot) if group is Group.STILL_ORDINARY else _draw_incidents(lot, seed)
+    cluster = replace(cluster, seed=seed, group=group, outage_repair=lot.choice(_OUTAGE_REPAIRS))
     if lot.random() < _SHARE_WITH_DEFAULT_CONSOLIDATION:
         cluster = cluster.with_default_consolidation()
     else:

@@ -141,10 +141,7 @@ def weekend_image(app: App, victims: str = "all", repair: timedelta = 15 * MINUT
 
     def meet_the_load() -> None:
         # Nodes that get the image later have no days without load, so their fault is not dormant.
-        weak = machines_with_image(app, app.name)
-        for node in app.api.find("Node"):
-            if node["spec"]["providerID"] in weak:
-                app.annotate(node, DORMANT, stamp(app.now()))
+        mark_dormant(app, app.name)
         fail()
 
     def fail() -> None:
@@ -190,6 +187,14 @@ def machines_with_image(app: App, image: str) -> set[str]:
     """Return the provider IDs of the nodes that have this image."""
     states = (claim.get("status", {}) for claim in app.api.find("NodeClaim"))
     return {each["providerID"] for each in states if each.get("imageID") == image}
+
+
+def mark_dormant(app: App, image: str) -> None:
+    """Record for the verdict that nothing could have shown the fault of the image's nodes until now."""
+    machines = machines_with_image(app, image)
+    for node in app.api.find("Node"):
+        if node["spec"]["providerID"] in machines:
+            app.annotate(node, DORMANT, stamp(app.now()))
 
 
 def preferably_apart(app: App) -> Object:

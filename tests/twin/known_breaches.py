@@ -35,14 +35,18 @@ def _weak_image(nodes: int) -> KnownFailure:
     )
 
 
+_OF_STILL_CLUSTERS: Mapping[int, Sequence[KnownFailure]] = {
+    9: [_weak_image(2)],
+    20: [_weak_image(2)],
+    38: [_TAKEN_FOR_A_LOCK],
+    72: [_UNRESTARTABLE],
+    114: [_weak_image(2)],
+    128: [_TAKEN_FOR_A_LOCK],
+    133: [_OPTED_OUT],
+    148: [_LOST_SUCCESSOR],
+}
 KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
-    ("", 9): [_weak_image(2)],
-    ("", 20): [_weak_image(2)],
-    ("", 38): [_TAKEN_FOR_A_LOCK],
-    ("", 72): [_UNRESTARTABLE],
-    ("", 114): [_weak_image(2)],
-    ("", 128): [_TAKEN_FOR_A_LOCK],
-    ("", 133): [_OPTED_OUT],
-    ("", 148): [_LOST_SUCCESSOR],
+    **{("still", seed): known for seed, known in _OF_STILL_CLUSTERS.items()},
+    **{("", seed): _OF_STILL_CLUSTERS[seed] for seed in (9, 20, 72, 128, 148)},
 }
 """The only breaches that each of these clusters may have, by the variant's name and the seed."""

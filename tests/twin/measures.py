@@ -12,7 +12,7 @@ from typing_extensions import override
 from noderotation.simulator.cluster.objects import Obj, is_terminating, namespace_of, uid_of
 from noderotation.simulator.cluster.store.storage import StoreEvent
 from tests.twin.clusters import DAY, HOUR, Period
-from tests.twin.timeline import NEEDS, Availability, Cause, Drain, Timeline
+from tests.twin.timeline import NEEDS, Availability, Cause, Drain, Timeline, is_serving
 
 OUTAGE, BY_DAY, KILLED = "Seconds of outage", "Outages by day", "Killed Jobs"
 FORCED, REPLACED, EXPIRED = "Forced Pods", "Replaced nodes", "Expired nodes"
@@ -21,6 +21,8 @@ BRIEF_OUTAGE = "Seconds in outages under an hour"
 EVICTIONS, NODE_HOURS = "Evictions", "Node-hours"
 RETURNS = "Moves that went back"
 OVER_MAX_AGE = "Node-hours over maxAge"
+MISSING = "Missing Pod-hours"
+DEAD_EVICTIONS = "Evictions of dead Pods"
 OUTAGE_BY_CAUSE = {cause: f"Seconds in outages that began with {cause.value}" for cause in Cause}
 
 
@@ -83,6 +85,42 @@ def _outages(run: Timeline) -> Iterator[tuple[StoreEvent, datetime]]:
         yield first, run.cluster.end
 
 
+def missing_pod_hours(run: Timeline) -> dict[str, float]:
+    """Return, for each workload, the hours of the Pods that it wanted and that were not Ready.
+
+    An autoscaled app can lack most of its Pods without being down. As for an outage, a workload counts once
+    it has been up.
+    """
+    needed = {app for app, number in run.declared(NEEDS).items() if int(number)}
+    wanted: dict[str, dict[str, int]] = defaultdict(dict)
+    serving: dict[str, set[str]] = defaultdict(set)
+    counted_until: dict[str, datetime] = {}
+    hours: dict[str, float] = defaultdict(float)
+
+    def count(app: str, until: datetime) -> None:
+        missing = max(sum(wanted[app].values()) - len(serving[app]), 0)
+        hours[app] += missing * (until - counted_until[app]) / HOUR
+        counted_until[app] = until
+
+    for change in run.changes:
+        kind, app, uid = change.resource.kind, namespace_of(change.obj), uid_of(change.obj)
+        if kind not in {"Pod", "Deployment", "StatefulSet"} or app not in needed:
+            continue
+        if app in counted_until:
+            count(app, change.at)
+        exists = change.type != "DELETED"
+        if kind != "Pod":
+            wanted[app][uid] = change.obj["spec"]["replicas"] if exists else 0
+        elif exists and is_serving(change.obj):
+            serving[app].add(uid)
+            counted_until.setdefault(app, change.at)
+        else:
+            serving[app].discard(uid)
+    for app in counted_until:
+        count(app, run.cluster.end)
+    return dict(hours)
+
+
 def touches_working_hours(period: Period) -> bool:
     """Return whether a part of the period is between 08:00 and 18:00 from Monday to Friday."""
     first = period.start.replace(hour=8, minute=0, second=0, microsecond=0)
@@ -115,6 +153,7 @@ def measure(run: Timeline) -> Counter[str]:
         for cause, name in OUTAGE_BY_CAUSE.items()
     }
     hours = sum((run.end_of(life) - life[0].at) / HOUR for life in run.lives("NodeClaim"))
+    dead = sum(each.accepted for each in run.evictions_without_a_move)
     return Counter(
         {
             OUTAGE: round(sum(seconds)),
@@ -127,7 +166,8 @@ def measure(run: Timeline) -> Counter[str]:
             ROTATED: sum(drain.rotated for drain in run.drains),
             REPLACED: sum(map(_was_replaced, run.drains)),
             BY_HAND: sum(drain.by_hand for drain in run.drains),
-            EVICTIONS: len(run.stops),
+            EVICTIONS: len(run.stops) + dead,
+            DEAD_EVICTIONS: dead,
             NODE_HOURS: round(hours),
             OVER_MAX_AGE: round(_hours_over_max_age(run)),
             RETURNS: sum(move.returned is not None for move in run.moves),

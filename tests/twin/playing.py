@@ -115,6 +115,7 @@ class TwinStage(DirectStage):
         self._windows, self._lifetime = cluster.windows, cluster.lifetime
         self._lead = 3 * HOUR * ("jobs" in cluster.features)
         self._changed = MONDAY
+        self._moves = bool(cluster.spot_pools)
         self._drift_deadline = cluster.features.get("drift", {}).get("deadline")
         self._next_scrape = MONDAY
         self._delay, self._waits_end = cluster.deregistration, set[datetime]()
@@ -193,6 +194,9 @@ class TwinStage(DirectStage):
             latest = max(latest, now + 2 * HOUR)
         if self._has_urgent_request():
             latest = min(latest, now + _LONGEST_POLL_DELAY)
+        # In a moving cluster, a late sync would add to the missing Pod-hours.
+        if self._moves and self._administrator.has_work:
+            latest = min(latest, now + 2 * MINUTE)
         # A late sync would multiply the wait for the load balancers.
         latest = min((latest, *(end for end in self._waits_end if end > now)))
         # It would also prolong the outage of a Pod that a move is about to send back.
@@ -245,6 +249,8 @@ def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Objec
         lifetime, drift_budgets = go(cluster.expire_after), [] if is_managed else [DRIFT_BUDGET]
     grace = None if cluster.grace is None else go(cluster.grace)
     one_type = {"node.kubernetes.io/instance-type": ["c-4x-amd64-linux"]}
+    if name in cluster.spot_pools:
+        one_type["karpenter.sh/capacity-type"] = ["spot"]
     pool = node_pool(name, Shape(lifetime=lifetime, grace=grace, allowed=one_type))
     pool["metadata"]["annotations"] = {END_LOOPS: "true"}
     pool["spec"]["disruption"] = {

@@ -15,10 +15,12 @@ from tests.twin.measures import (
     BRIEF_OUTAGE,
     BY_DAY,
     BY_HAND,
+    DEAD_EVICTIONS,
     EVICTIONS,
     EXPIRED,
     FORCED,
     KILLED,
+    MISSING,
     NODE_HOURS,
     OUTAGE,
     OUTAGE_BY_CAUSE,
@@ -41,7 +43,17 @@ from tests.twin.standstill import (
 
 _OURS = Setup.NODEROTATION
 _OPPONENTS = (Setup.ALONE, Setup.TUNED)
-_MEDIANS = (OUTAGE, MOST_PATCHED, ALL_PATCHED, UNPATCHED, PAGES, SPARE, REPLACED, EVICTIONS)
+_MEDIANS = (
+    OUTAGE,
+    MISSING,
+    MOST_PATCHED,
+    ALL_PATCHED,
+    UNPATCHED,
+    PAGES,
+    SPARE,
+    REPLACED,
+    EVICTIONS,
+)
 _OCCURRENCES: dict[str, tuple[str, Callable[[float], bool]]] = {
     "An outage by day": (BY_DAY, bool),
     "Over an hour of outage": (OUTAGE, lambda seconds: seconds > 3600),
@@ -55,7 +67,17 @@ _OCCURRENCES: dict[str, tuple[str, Callable[[float], bool]]] = {
     "A forced Pod": (FORCED, bool),
     "A killed Job": (KILLED, bool),
 }
-_SUMS = (BY_DAY, PAGES, NEEDLESS_PAGES, UNCALLED_PAGES, ALERT_HOURS, COMMANDS, BY_HAND)
+_SUMS = (
+    MISSING,
+    DEAD_EVICTIONS,
+    BY_DAY,
+    PAGES,
+    NEEDLESS_PAGES,
+    UNCALLED_PAGES,
+    ALERT_HOURS,
+    COMMANDS,
+    BY_HAND,
+)
 _SUMS_OF_NODES_AND_PODS = (KILLED, FORCED, EXPIRED, OVER_MAX_AGE, REPLACED, SPARE, NODE_HOURS)
 _OUTLIERS = 3
 _NOTICEABLE = {OUTAGE: 60, KILLED: 1, FORCED: 1}
@@ -101,6 +123,8 @@ def headlines(results: Sequence[Result]) -> Iterator[str]:
     starts = sum(each.starts_outside_windows for each in results)
     where = clusters(lambda each: each.starts_outside_windows)
     yield f"Rotations outside a window that no user requested: {starts}, in {where}"
+    stopped = sum(each.stopped_by_day for each in results)
+    yield f"Healthy Pods that they stopped: {stopped}, in {clusters(lambda e: e.stopped_by_day)}"
     yield f"{PAGES}: {totals[PAGES]}, in {clusters(lambda each: each.value(_OURS, PAGES))}"
     nightly = [each for each in results if each.windows_a_week == 7 and each.hours_to_patch]
     if nightly:
@@ -109,11 +133,18 @@ def headlines(results: Sequence[Result]) -> Iterator[str]:
         yield f"Longest time to patch a movable node with nightly windows: {hours}"
     yield f"{OVER_MAX_AGE}: {totals[OVER_MAX_AGE]:,}"
     yield f"A workload is worse off than with {Setup.ALONE.value} in {clusters(is_worse_off)}"
+    if measured := [each for each in results if each.has(MISSING)]:
+        where = clusters(_misses_more_pods, measured)
+        yield f"{MISSING} are over a tenth higher than with {Setup.ALONE.value} in {where}"
     yield f"A command is needed in {clusters(needs_a_command)}"
     if following := [each for each in results if each.follows_status]:
         yield "Where the administrator does only what a page or status says:"
         yield f"  A workload is worse off in {clusters(is_worse_off, following)}"
         yield f"  A command is needed in {clusters(needs_a_command, following)}"
+
+
+def _misses_more_pods(result: Result) -> bool:
+    return result.value(_OURS, MISSING) > 1.1 * result.value(Setup.ALONE, MISSING)
 
 
 def medians_table(results: Sequence[Result]) -> Iterator[str]:

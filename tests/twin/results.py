@@ -10,13 +10,18 @@ from pathlib import Path
 
 from noderotation.simulator.cluster.scheduling.resources import amounts_of
 from tests.twin.clusters import Group, Setup
-from tests.twin.drawing import group_of
 from tests.twin.finishing_rules import hours_to_patch_movable_nodes, unfinished_business
 from tests.twin.measures import Outage, harm_by_workload, long_outages, measure
 from tests.twin.move_rules import limit_of
 from tests.twin.standstill import measure_standstill
 from tests.twin.timeline import Timeline, is_work, node_of
-from tests.twin.verdict import breaches, unrequested_starts_outside_windows
+from tests.twin.verdict import (
+    breaches,
+    healthy_pods_stopped_by_day,
+    unrequested_starts_outside_windows,
+)
+
+_ORDINARY = (Group.ORDINARY, Group.STILL_ORDINARY)
 
 
 @dataclass(frozen=True)
@@ -43,6 +48,8 @@ class Result:
     follows_status: bool = False
     starts_outside_windows: int = 0
     """The rotations that noderotation started outside the windows without a user's request."""
+    stopped_by_day: int = 0
+    """The Ready Pods that those rotations stopped."""
     hours_to_patch: float = 0
     """The longest time for which noderotation left a node that could be moved on an outdated image."""
 
@@ -65,10 +72,10 @@ def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
     requests = (pod["spec"]["containers"][0]["resources"]["requests"] for pod in pods)
     requested = sum(amounts_of(each)["cpu"] for each in requests)
     allocatable = sum(amounts_of(node["status"]["allocatable"])["cpu"] for node in nodes)
-    is_ordinary = group_of(cluster.seed) is Group.ORDINARY and "drift" in cluster.features
+    is_ordinary = cluster.group in _ORDINARY and "drift" in cluster.features
     return Result(
         seed=cluster.seed,
-        group=group_of(cluster.seed).value,
+        group=cluster.group.value,
         arrivals=[arrival.name for arrival in cluster.arrivals],
         pools=len(cluster.pools),
         nodes=len(nodes),
@@ -84,6 +91,7 @@ def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
         long_outages=[_describe(ours, outage) for outage in long_outages(ours)],
         follows_status=ours.cluster.follows_status,
         starts_outside_windows=len(unrequested_starts_outside_windows(ours)),
+        stopped_by_day=len(healthy_pods_stopped_by_day(ours)),
         hours_to_patch=hours_to_patch_movable_nodes(ours),
     )
 

@@ -21,7 +21,7 @@ from noderotation.simulator.cluster.objects import (
 from noderotation.simulator.cluster.scheduling.resources import amounts_of, requests_of
 from noderotation.simulator.cluster.store.storage import StoreEvent
 from tests.twin.clusters import DAY, HOUR
-from tests.twin.measures import outages
+from tests.twin.measures import MISSING, missing_pod_hours, outages
 from tests.twin.timeline import (
     GOOD_IMAGE,
     OWN_ALARM,
@@ -50,6 +50,7 @@ def measure_standstill(run: Timeline) -> dict[str, float]:
     down = [period for _, period in outages(run)]
     needless = (e for e in run.pages if not any(start <= e.at <= end for start, end in down))
     return {
+        MISSING: sum(missing_pod_hours(run).values()),
         PAGES: len(run.pages),
         NEEDLESS_PAGES: len(list(needless)),
         UNCALLED_PAGES: len(uncalled_pages(run)),
@@ -78,7 +79,8 @@ def uncalled_pages(run: Timeline) -> list[Page]:
 def _has_bad_node(run: Timeline, page: Page) -> bool:
     # A return deletes the bad successor, and the alert fires a little later.
     lives = (life for life in run.bad_nodes.values() if pool_of(life[0].obj) == page.pool)
-    return any(life[0].at <= page.at <= run.end_of(life) + HOUR for life in lives)
+    has_node = any(life[0].at <= page.at <= run.end_of(life) + HOUR for life in lives)
+    return has_node or run.launches_bad_nodes(page.at, page.pool)
 
 
 def _stuck_node_expires(run: Timeline, page: Page) -> bool:

@@ -12,7 +12,7 @@ from noderotation.simulator.cluster.objects import name_of
 from tests.twin import catalogue, incidents
 from tests.twin.apps import App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Group, Setup
-from tests.twin.drawing import draw_cluster, group_of
+from tests.twin.drawing import draw_still_cluster
 from tests.twin.finishing_rules import hours_to_patch_movable_nodes
 from tests.twin.measures import outages
 from tests.twin.playing import play
@@ -43,8 +43,8 @@ def broken_rules(run: Timeline) -> set[str]:
 
 
 def test_half_of_the_incident_clusters_have_the_administrator_who_follows_status() -> None:
-    following = [seed for seed in range(1, 161) if draw_cluster(seed).follows_status]
-    assert {group_of(seed) for seed in following} == {Group.INCIDENTS}
+    following = [seed for seed in range(1, 161) if draw_still_cluster(seed).follows_status]
+    assert {draw_still_cluster(seed).group for seed in following} == {Group.STILL_INCIDENTS}
     assert len(following) == 40
 
 

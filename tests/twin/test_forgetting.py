@@ -16,7 +16,7 @@ from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.support.sizes import sized
 from tests.twin.apps import App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, Arrival, Cluster
-from tests.twin.drawing import draw_cluster, is_large
+from tests.twin.drawing import draw_still_cluster, is_large
 from tests.twin.playing import play
 from tests.twin.timeline import Timeline
 
@@ -75,7 +75,7 @@ def _same_without_memory(cluster: Cluster) -> Timeline:
     ],
 )
 def test_a_server_that_forgets_everything_has_the_same_drains_and_expiries(seed: int) -> None:
-    _same_without_memory(draw_cluster(seed))
+    _same_without_memory(draw_still_cluster(seed))
 
 
 def _database_with_nightly_backup(app: App) -> None:

@@ -41,20 +41,22 @@ def pods_on(it: App, node: str) -> list[Object]:
     return it.api.find("Pod", fieldSelector=f"spec.nodeName={node}", labelSelector="app")
 
 
+def kill_node(it: App, name: str) -> None:
+    node = it.api.find_one("Node", name)
+    if node is None:
+        return
+    it.annotate(node, KUBELET, DEAD)
+    lost = {"status": "Unknown", "lastTransitionTime": stamp(it.now())}
+    known = node["status"]["conditions"]
+    conditions = [each | lost if each["type"] == "Ready" else each for each in known]
+    it.api.patch("Node", name, {"status": {"conditions": conditions}}, "", "status")
+    for pod in pods_on(it, name):
+        fail(it, pod)
+
+
 def test_nodes_that_die_after_twenty_minutes_halt_the_nodepool() -> None:
     def dying(it: App) -> None:
-        def die(name: str) -> None:
-            node = it.api.find_one("Node", name)
-            if node is None:
-                return
-            it.annotate(node, KUBELET, DEAD)
-            lost = {"status": "Unknown", "lastTransitionTime": stamp(it.now())}
-            known = node["status"]["conditions"]
-            conditions = [each | lost if each["type"] == "Ready" else each for each in known]
-            it.api.patch("Node", name, {"status": {"conditions": conditions}}, "", "status")
-            for pod in pods_on(it, name):
-                fail(it, pod)
-
+        die = partial(kill_node, it)
         incidents.new_image(it)
         it.watch("Node", "ADDED", lambda node: it.after(20 * MINUTE, partial(die, name_of(node))))
 

@@ -68,6 +68,7 @@ def test_the_headlines_name_the_seeds_behind_each_figure() -> None:
     nightly = replace(result(1, 0, 0, 0), windows_a_week=7, hours_to_patch=50)
     assert list(headlines([nightly, replace(troubled, hours_to_patch=300)])) == [
         "Rotations outside a window that no user requested: 3, in 1 of 2 clusters: [2]",
+        "Healthy Pods that they stopped: 0, in 0 of 2 clusters: []",
         "Pages: 2, in 1 of 2 clusters: [2]",
         "Longest time to patch a movable node with nightly windows: 50.0 hours, in seed 1",
         "Node-hours over maxAge: 1,200",

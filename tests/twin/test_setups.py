@@ -23,7 +23,7 @@ from tests.twin.clusters import (
     Period,
     Setup,
 )
-from tests.twin.drawing import draw_cluster, group_of
+from tests.twin.drawing import draw_still_cluster
 from tests.twin.measures import (
     BY_DAY,
     BY_HAND,
@@ -89,7 +89,7 @@ def test_the_administrator_does_not_notice_a_fault_without_an_alarm() -> None:
 
 @pytest.mark.slow
 def test_a_large_cluster_has_ten_to_twenty_nodes_in_two_nodepools() -> None:
-    cluster = draw_cluster(14)
+    cluster = draw_still_cluster(14)
     run = play(replace(cluster, duration=cluster.duration - cluster.lifetime), Setup.ALONE)
     nodes = run.before("Node", run.cluster.end)
     assert 10 <= len(nodes) <= 20
@@ -137,13 +137,15 @@ def test_only_the_run_with_noderotation_pauses_consolidation(
 
 
 def test_the_groups_have_what_the_docs_say() -> None:
-    clusters = [draw_cluster(seed) for seed in range(1, 801)]
-    members = {group: [e for e in clusters if group_of(e.seed) is group] for group in Group}
+    clusters = [draw_still_cluster(seed) for seed in range(1, 801)]
+    members = {group: [e for e in clusters if e.group is group] for group in Group}
     assert 0.7 < mean(each == each.with_default_consolidation() for each in clusters) < 0.8
     assert all(each.features == {} for each in members[Group.DEFAULT_POLICY])
     strategies = [each.features["strategy"] for each in members[Group.RANDOM_POLICY]]
     assert 0.4 < mean(each == "MoveFirst" for each in strategies) < 0.6
-    apps = [each.name for cluster in members[Group.ORDINARY] for each in cluster.arrivals[:-1]]
+    apps = [
+        each.name for cluster in members[Group.STILL_ORDINARY] for each in cluster.arrivals[:-1]
+    ]
     assert 0.04 < mean(not name.startswith("seasoned") for name in apps) < 0.07
 
 

@@ -14,7 +14,7 @@ import pytest
 from tests.scenarios.stage import Object
 from tests.twin import catalogue, incidents
 from tests.twin.clusters import DAY, HOUR, Arrival, Cluster, Setup
-from tests.twin.drawing import draw_cluster
+from tests.twin.drawing import draw_still_cluster
 from tests.twin.measures import (
     BY_DAY,
     FORCED,
@@ -37,7 +37,7 @@ BAD_IMAGE = Arrival("image", partial(incidents.bad_image, repair=9 * DAY), DAY)
 @pytest.mark.slow_except("2")
 @pytest.mark.parametrize("seed", [1, 2])
 def test_a_random_cluster_keeps_the_rules(seed: int) -> None:
-    cluster = draw_cluster(seed)
+    cluster = draw_still_cluster(seed)
     result = result_of(play_all(cluster))
     assert result.breaches == []
     assert result.value(Setup.NODEROTATION, ROTATED) > 0 == result.value(Setup.ALONE, ROTATED)

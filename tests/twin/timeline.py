@@ -46,6 +46,8 @@ BY_HAND = "example.com/deleted-by-hand"
 """On a NodeClaim: the administrator has deleted it."""
 GOOD_IMAGE = "example.com/good-image"
 """On a node class: the latest image that was released as a patch, and that has no fault."""
+BAD_IMAGE = "example.com/bad-image"
+"""On a node class or a Node of a moving cluster: its image has a fault."""
 DORMANT = "example.com/dormant-until"
 """On a Node: until when its fault was hidden by days without load, which no soak could have waited out."""
 OWN_ALARM = "WorkloadsFail"
@@ -65,7 +67,7 @@ def is_halted(pool: Obj, cluster: Cluster) -> bool:
 
 def is_bad(node: Obj) -> bool:
     """Return whether the Node breaks some workloads or all."""
-    return not {READY_AFTER, OOM_AFTER, REJECTED_IMAGES}.isdisjoint(annotations_of(node))
+    return not {READY_AFTER, OOM_AFTER, REJECTED_IMAGES, BAD_IMAGE}.isdisjoint(annotations_of(node))
 
 
 def breaks(node: Obj, pod: Obj) -> bool:
@@ -364,6 +366,11 @@ class Timeline:
     def pool(self, name: str) -> Life:
         return next(life for life in self.lives("NodePool") if name_of(life[0].obj) == name)
 
+    def launches_bad_nodes(self, at: datetime, pool: str) -> bool:
+        """Return whether the NodePool's node class is known to have a bad image."""
+        classes = (each for each in self.before("KWOKNodeClass", at) if name_of(each) == pool)
+        return any(BAD_IMAGE in annotations_of(each) for each in classes)
+
     def is_halted(self, at: datetime, pool: str = POOL) -> bool:
         found = self.pool(pool).before(at)
         return found is not None and is_halted(found, self.cluster)
@@ -459,6 +466,8 @@ class Timeline:
                 continue
             pod, at = life[index - 1].obj, life[index].at
             move = self._move_with(eviction)
+            if move is None:
+                continue
             # After a refusal, the Pod can outlive the move, or be stopped by the drain that follows it.
             if not eviction.accepted and (eviction.refused_by_pdb or at >= move.end):
                 continue
@@ -468,14 +477,18 @@ class Timeline:
             forced = is_protected(pod, at) and not is_allowed
             yield Stop(pod, at, move, forced=forced, killed=killed)
 
-    def _move_with(self, eviction: Eviction) -> Move:
-        """Return the move for which a Pod was evicted. There is no eviction outside a move."""
+    @cached_property
+    def evictions_without_a_move(self) -> list[Eviction]:
+        """The requests with which a repair has tried to evict Pods. The verdict requires these to be dead."""
+        return [each for each in self.evictions if self._move_with(each) is None]
+
+    def _move_with(self, eviction: Eviction) -> Move | None:
+        """Return the move for which a Pod was evicted, if any."""
         node = node_of(self.life_of("Pod", eviction.uid)[-1].obj)
         moves = [move for move in self.moves if move.at <= eviction.at <= move.end]
         found = [move for move in moves if move.node == node]
         found += [move for move in moves if eviction.app in move.failed]
-        assert found, f"noderotation evicted a Pod outside a move: {eviction}"
-        return found[0]
+        return found[0] if found else None
 
     def _stops_by_drains(self) -> Iterator[Stop]:
         drains, grace = {drain.node: drain for drain in self.drains}, self.cluster.grace

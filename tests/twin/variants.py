@@ -28,10 +28,13 @@ class Variant:
     The random clusters have it. Without it, the nodes of a hand-written cluster expire at its lifetime.
     """
 
+    still: bool = False
+    """Whether every seed has its cluster with a fixed load."""
+
     @property
     def name(self) -> str:
         """The flags that select the variant, without their dashes. It is empty if nothing is forced."""
-        parts = []
+        parts = ["still"] if self.still else []
         if self.recommended:
             parts.append("recommended")
         if self.move_first:

@@ -52,6 +52,7 @@ _CLOSED = "noderotation.io/closed"
 _TURN = 30 * MINUTE
 """The part of a window that one rotation may use, with its verification and its cooldown."""
 _SAMPLE = 5 * MINUTE
+_RECOVERY_TIMEOUT = 15 * MINUTE
 
 
 def breaches(ours: Timeline, alone: Timeline) -> list[str]:
@@ -65,6 +66,7 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "halted": _halts_without_cause(ours),
         "spread": _cost_of_bad_nodes(ours),
         "timing": _untimely_rotations(ours),
+        "dead": _evictions_of_living_pods(ours),
         "balancer": load_balancer_faults(ours),
         "replica": lost_last_replicas(ours),
         "evicted": long_outages_after_evictions(ours),
@@ -281,7 +283,7 @@ def _halts_of_pool_without_cause(run: Timeline, pool: str) -> Iterator[str]:
     bad_nodes = [life for life in run.bad_nodes.values() if pool_of(life[-1].obj) == pool]
 
     def has_bad_node(at: datetime) -> bool:
-        return any(life.before(at) for life in bad_nodes)
+        return any(life.before(at) for life in bad_nodes) or run.launches_bad_nodes(at, pool)
 
     def has_cause(at: datetime) -> bool:
         return has_bad_node(at) or bool(_broken(run, at, pool))
@@ -409,6 +411,34 @@ def _is_repair(run: Timeline, attempt: Attempt) -> bool:
         if any(node_of(pod) and fails_because_of(spoiled.obj, pod) for pod in versions):
             return True
     return False
+
+
+def healthy_pods_stopped_by_day(run: Timeline) -> list[Stop]:
+    """Return the Ready Pods that were stopped by rotations which started outside the windows, unrequested."""
+    starts = {each.claim: each.at for each in unrequested_starts_outside_windows(run)}
+    found = []
+    for stop in run.stops:
+        started = starts.get(name_of(stop.by.claim[0].obj))
+        is_ours = isinstance(stop.by, Move) or stop.by.rotated
+        if started is not None and started <= stop.at and is_ours and is_serving(stop.pod):
+            found.append(stop)
+    return found
+
+
+def _evictions_of_living_pods(run: Timeline) -> Iterator[str]:
+    """Yield each eviction outside a move whose Pod was Ready or young, or whose node was not Drifted."""
+    for eviction in run.evictions_without_a_move:
+        versions = (e.obj for e in run.life_of("Pod", eviction.uid) if e.at <= eviction.at)
+        *_, pod = (each for each in versions if not is_terminating(each))
+        claims = run.before("NodeClaim", eviction.at + timedelta.resolution)
+        drifted = {e["status"].get("nodeName") for e in claims if is_true(e, "Drifted")}
+        what = f"Pod {name_of(pod)} was evicted outside a move on {eviction.at:%a %d %b %H:%M}"
+        if is_serving(pod) or eviction.at - time_of(pod) < _RECOVERY_TIMEOUT:
+            yield f"{what}, although it was not dead"
+        elif node_of(pod) not in drifted:
+            yield f"{what}, although its node was not Drifted"
+        elif not any(name_of(pod) in each for each in run.messages("DeadPodEvicted")):
+            yield f"{what}, and no Event said why"
 
 
 def _launch_loops(run: Timeline) -> Iterator[str]:
