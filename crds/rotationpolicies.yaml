@@ -339,10 +339,10 @@ spec:
                           message: deadline must be a duration greater than zero, such as 168h
                     repairOutsideWindows:
                       description: >-
-                        Whether noderotation replaces a Drifted node at any hour if its image or template keeps
-                        a workload down, although other Pods work on that node. This lets you end an outage
-                        by pinning the last good image. A broken node on which no Pod works never waits for a
-                        window. The default is false.
+                        Whether noderotation evicts dead Pods from Drifted nodes at any hour, and replaces such a
+                        node if its dead Pods cannot be evicted. This lets you end an outage by pinning the last
+                        good image. A broken node on which no Pod works never waits for a window. The default is
+                        false.
                       type: boolean
                 strategy:
                   description: >-

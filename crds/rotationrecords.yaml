@@ -573,16 +573,16 @@ spec:
                 incidents:
                   type: array
                   maxItems: 100
-                  description: The latest failed verifications, halts and holds, oldest first.
+                  description: The latest failed verifications, halts, holds and evictions of dead Pods, oldest first.
                   items:
                     type: object
-                    description: One failed verification, halt or hold.
+                    description: One failed verification, halt, hold or round of evictions.
                     required: [type, at, nodeClaim]
                     properties:
                       type:
                         type: string
                         maxLength: 253
-                        description: VerificationFailed, Halted or OnHold.
+                        description: VerificationFailed, Halted, OnHold or DeadPodsEvicted.
                       at:
                         type: string
                         format: date-time
@@ -592,7 +592,7 @@ spec:
                       nodeClaim:
                         type: string
                         maxLength: 253
-                        description: The old NodeClaim of the rotation that failed verification. A hold has none.
+                        description: The old NodeClaim of the rotation that failed verification, if there is one.
                       message:
                         type: string
                         maxLength: 1024

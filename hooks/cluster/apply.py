@@ -35,6 +35,7 @@ from hooks.cluster.restarts import find_restarts
 from hooks.cluster.verbs import Api
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim
+from hooks.rotation.checks.may_write.dead_pods import may_evict_dead_pod
 from hooks.rotation.checks.may_write.guards import claim_guard, delete_guard
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
 from hooks.rotation.model.nodes import Claim, Node
@@ -46,6 +47,7 @@ from hooks.rotation.model.writes import (
     DeleteUnusedClaim,
     DeregisterNode,
     EmitEvent,
+    EvictDeadPod,
     EvictPods,
     PatchClaim,
     ProtectNode,
@@ -140,15 +142,23 @@ class Applier:
                 # The response omits the Pod, so Metacontroller deletes it if this call fails.
                 with suppress(ClusterError):
                     self._api.briefly(_PLACEHOLDER_TIMEOUT).delete_pod(namespace, name, uid=uid)
-            case EvictPods():
-                return self._evict_pods(write)
-            case UndoRestarts():
-                return self._undo_restarts(write)
+            case EvictPods() | EvictDeadPod() | UndoRestarts():
+                return self._stop_pods(write)
             case DeleteUnusedClaim():
                 self._delete_unused_claim(write)
             case EmitEvent():
                 self._recorder.record(write)
         return None
+
+    def _stop_pods(self, write: EvictPods | EvictDeadPod | UndoRestarts) -> Reason | None:
+        match write:
+            case EvictPods():
+                return self._evict_pods(write)
+            case UndoRestarts():
+                return self._undo_restarts(write)
+            case EvictDeadPod():
+                self._evict_dead_pod(write)
+                return None
 
     def _mark_node(self, write: ProtectNode | DeregisterNode | UnprotectNode) -> Reason | None:
         match write:
@@ -266,6 +276,16 @@ class Applier:
             if evicted >= write.count:
                 break
         return None
+
+    def _evict_dead_pod(self, write: EvictDeadPod) -> None:
+        # A later sync finds the Pod again, and no rotation should wait for it.
+        with suppress(ClusterError):
+            found = self._api.get_pod(write.namespace, write.name)
+            pod = parse_optional(parse_pod, f"Pod {write.name}", found)
+            if may_evict_dead_pod(self._reader, write, pod):
+                self._recorder.record_best_effort((write.event,))
+                self.evicted.add(write.uid)
+                self._api.evict_pod(write.namespace, write.name, uid=write.uid)
 
     def _undo_restarts(self, write: UndoRestarts) -> Reason | None:
         refusal = None

@@ -192,17 +192,18 @@ class Gap:
 VERIFICATION_FAILED: Final = "VerificationFailed"
 HALTED: Final = "Halted"
 ON_HOLD: Final = "OnHold"
+DEAD_PODS_EVICTED: Final = "DeadPodsEvicted"
 
 
 @dataclass(frozen=True, slots=True)
 class Incident:
-    """A rotation whose workloads or new node were unhealthy afterwards, a halt, or a hold."""
+    """A rotation whose workloads or new node were unhealthy afterwards, a halt, a hold, or a repair."""
 
     type: str
-    """VerificationFailed, Halted or OnHold."""
+    """VerificationFailed, Halted, OnHold or DeadPodsEvicted."""
     at: datetime
     node_claim: str
-    """The old NodeClaim of the rotation. A hold has none."""
+    """The old NodeClaim of the rotation. It is empty if no rotation has caused the incident."""
     message: str = ""
     workloads: tuple[str, ...] = ()
     resumed_at: datetime | None = None

@@ -81,7 +81,7 @@ class View:
         self.now = obs.now
         self.reader = reader
         self.loads = LoadReader(reader)
-        # The Nodes that this sync has examined for a repair, which the next syncs need not read again.
+        # What this sync has examined of Drifted and launched nodes, which the next syncs need not repeat.
         self.examined: dict[str, NodeCheckResult] = {}
         # This rotation's placeholder Pod, if there is one.
         self.pod = placeholder_of(obs)
@@ -137,6 +137,11 @@ class View:
     @lazy
     def failures_reader(self) -> Reader:
         """A reader with a short timeout, which the upkeep and the gauges share for the failed workloads."""
+        return self.reader.briefly()
+
+    @lazy
+    def survey_reader(self) -> Reader:
+        """A reader with a short timeout, for the nodes that are examined in turn during a rollout."""
         return self.reader.briefly()
 
     @lazy

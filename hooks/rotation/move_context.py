@@ -89,9 +89,17 @@ class MovingRotation(GovernedRotation):
                 self.reader, self.move, self.claim.node_name, self.patience, self.now, shared
             )
             may_force = self._may_stop_pods_first(workloads)
+            may_repair = self.policy.rotate_drifted and not self.view.is_paused
+            evictions = self.pool.evictions if may_repair else None
             outcomes = [
                 with_outcome(
-                    self.reader, each, self.move, self.safety, self.now, may_force=may_force
+                    self.reader,
+                    each,
+                    self.move,
+                    self.safety,
+                    self.now,
+                    may_force=may_force,
+                    evictions=evictions,
                 )
                 for each in workloads
             ]

@@ -47,7 +47,7 @@ from hooks.rotation.upkeep.closed_nodes import with_closed_nodes
 from hooks.rotation.upkeep.drift import review_drift_probe
 from hooks.rotation.upkeep.move_permissions import review_permissions
 from hooks.rotation.upkeep.registration import record_registration
-from hooks.rotation.upkeep.repair import review_repairs
+from hooks.rotation.upkeep.repair.review import review_repairs
 from hooks.rotation.upkeep.returns import review_returns
 from hooks.rotation.upkeep.setbacks import record_setbacks
 from hooks.rotation.upkeep.urgent import review_urgent_request
@@ -503,7 +503,7 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
         + review_returns(view)
         + review_permissions(view)
         + review_urgent_request(view.obs)
-        + review_repairs(view, decision)
+        + review_repairs(view)
         + record_registration(view.obs)
         + report_missed_windows(view)
         + publish_health_unknown(view.obs, decision, verified)

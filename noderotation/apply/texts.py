@@ -97,7 +97,9 @@ def effect_lines(proposal: Proposal) -> Iterator[str]:
     """Yield what the changes are for, and when they take effect."""
     suggestion = proposal.suggestion
     if proposal.managed and any(edit.is_policy for edit in proposal.writes):
-        effect = "noderotation then blocks Karpenter's drift, and pauses consolidation around the windows."
+        effect = (
+            "noderotation then blocks Karpenter's drift, and pauses consolidation during rotations."
+        )
         if not any("disruption" in edit.patch.get("spec", {}) for edit in proposal.for_git):
             effect += " If you keep the NodePools in files, leave budgets out of them."
         yield effect

@@ -13,6 +13,7 @@ from hooks.rotation.disruption.protection import Gap
 from hooks.rotation.model.codes import Code, Finding, ObjectCode
 from hooks.rotation.model.durations import NEVER, format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.pods import pdb_selects_pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.move.wording import return_advice
@@ -50,7 +51,7 @@ from noderotation.forecast.model.status.safety_status import (
     drift_loop_of,
 )
 from noderotation.forecast.snapshot import Snapshot
-from noderotation.forecast.wording import counted, local
+from noderotation.forecast.wording import counted, local, named
 
 _THROUGHPUT_CODES: Final = frozenset(
     {Code.THROUGHPUT_BELOW_ARRIVAL, Code.THROUGHPUT_BURST_SHORTFALL}
@@ -158,6 +159,7 @@ def build_report(
     notes += _assumption_notes(cluster.fleet, forecast, alone)
     notes[:0] = _endless_pod_notes(cluster.fleet, forecast)
     notes += _volume_notes(cluster.fleet, comparison)
+    notes += _dead_pod_notes(cluster.fleet, forecast)
     if cluster.fleet.drain_rules.is_preview:
         # Short outputs show only the first notes.
         setting = "on" if cluster.fleet.drain_rules.terms.protect_last_replica else "off"
@@ -250,6 +252,24 @@ def _closing_notes(plan: PoolPlan) -> Iterator[Note]:
             " take a day. Then raise that limit.",
             plan.pool.name,
             "pace",
+        )
+
+
+def _dead_pod_notes(fleet: Fleet, plan: Plan) -> Iterator[Note]:
+    """Yield a note about the PDBs that would keep a repair from evicting dead Pods."""
+    pools = [each for each in plan.pools if each.policy is not None and each.policy.repairs_by_day]
+    nodes = (claim.node_name for each in pools for claim in fleet.claims_of(each.pool.name))
+    keeping = {
+        budget.key
+        for pod in (pod for node in nodes for pod in fleet.pods_on(node))
+        for budget in fleet.pdbs_near((pod,))
+        if not budget.always_evicts_unhealthy and pdb_selects_pod(budget, pod)
+    }
+    if keeping:
+        yield Note(
+            f"Set unhealthyPodEvictionPolicy: AlwaysAllow in {named('PodDisruptionBudget', keeping)}."
+            " Otherwise, the Pods that a bad image has broken cannot be evicted, and their nodes are"
+            " drained by day."
         )
 
 

@@ -74,6 +74,8 @@ def _why_closed(node: ClosedNode) -> str:
         return f"Pods of NodeClaim {node.move} have failed there."
     if node.move is not None:
         return f"It is reserved for the move of NodeClaim {node.move}."
+    if node.for_repair:
+        return "It is Drifted, and must not get the replacement of a dead Pod."
     pods = join_first([f"Pod {pod}" for pod in node.pods])
     return f"Its rotation waits for {pods}." if pods else "Its Jobs have finished."
 

@@ -11,6 +11,7 @@ from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.causes import with_period
+from noderotation.forecast.model.engine.closing import ClosedNode
 from noderotation.forecast.model.engine.simulated_node import Cause
 from noderotation.forecast.model.status.pool_status import PoolStatusReport
 from noderotation.forecast.wording import counted, named
@@ -39,7 +40,7 @@ def news_of(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
     yield from _shortened(skips, "skipped node")
     yield from _shortened([node.describe(now) for node in pool.overdue], "overdue node")
     yield from _shortened(pool.obstacles, "blocker")
-    closed = (each for each in pool.closed if each.move is None or each.is_suspect)
+    closed = (each for each in pool.closed if not _is_reserved(each))
     yield from _shortened(closing.status_lines(closed, now), "such node")
     yield from _shortened(list(_describe_waits(pool)), "waiting node")
 
@@ -52,9 +53,14 @@ def background_of(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
     if pool.reason.traits.note:
         yield pool.reason.traits.note
     yield from words.ahead_lines(pool)
-    reserved = (each for each in pool.closed if each.move is not None and not each.is_suspect)
+    reserved = filter(_is_reserved, pool.closed)
     yield from _shortened(closing.status_lines(reserved, now), "such node")
     yield from closing.planned_lines(pool, now)
+
+
+def _is_reserved(node: ClosedNode) -> bool:
+    """Return whether the Node is closed for a move or a repair, which have their own sentences."""
+    return not node.is_suspect and (node.move is not None or (node.for_repair and not node.faulty))
 
 
 def _describe_reason(pool: PoolStatusReport) -> Iterator[str]:

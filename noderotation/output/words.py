@@ -471,13 +471,13 @@ def _describe_successor(flight: ActiveRotation) -> str:
 def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
     """Yield a line for each pending verification, broken workload and return, and for other failures."""
     yield from move_first.status_lines(pool)
+    if pool.safety.repairs:
+        yield pool.safety.repairs
     halt = pool.safety.halt
     if halt is None:
         yield from map(describe_broken, pool.safety.broken)
     else:
         yield f"How the halt began: {describe_origin(halt)}"
-    if pool.safety.repairs:
-        yield pool.safety.repairs
     for verification in pool.safety.verifications:
         yield _describe_verification(verification, now)
     if pool.safety.drift_loop is not None:

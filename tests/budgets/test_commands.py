@@ -180,4 +180,4 @@ def test_sweep_names_the_entries_whose_record_is_lost(stage: Managed) -> None:
     stage.uninstall()
     stage.mark(names.MANAGED_BUDGETS, None)
     text = " ".join(stage.command("sweep", "--unblock-drift").output.split())
-    assert (text.count("Unless it is your own, remove it."), len(stage.budgets())) == (2, 3)
+    assert (text.count("Unless it is your own, remove it."), len(stage.budgets())) == (1, 2)

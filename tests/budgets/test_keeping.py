@@ -52,7 +52,6 @@ def test_a_nodepool_that_is_created_later_is_protected_at_once(stage: Managed) -
     assert "not protected" not in stage.status().output
     assert not stage.blocks("Empty")
     assert not stage.blocks("Underutilized")
-    assert stage.blocks("Underutilized", stage.now().replace(hour=20))
 
 
 def test_without_the_field_everything_says_that_it_is_not_protected(stage: Managed) -> None:
@@ -71,13 +70,12 @@ def test_without_the_field_everything_says_that_it_is_not_protected(stage: Manag
     assert 'noderotation_unprotected{nodepool="pa"} 0.0' in stage.replicas[0].scrape()
 
 
-def test_the_pause_follows_the_windows_and_the_users_entries_stay(stage: Managed) -> None:
+def test_a_window_without_a_rotation_pauses_nothing(stage: Managed) -> None:
     stage.add_pool(budgets=[OWN])
-    stage.govern()
-    stage.govern(maintenanceWindows=[EVENING | {"start": "12:00", "end": "13:00"}])
-    assert stage.blocks("Underutilized", stage.now().replace(hour=12))
-    assert not stage.blocks("Underutilized", stage.now().replace(hour=21))
-    assert (stage.budgets()[0], len(stage.budgets())) == (OWN, 3)
+    stage.govern(maintenanceWindows=[EVENING | {"start": "02:00", "end": "03:00"}])
+    stage.pause(600)
+    assert not stage.blocks("Underutilized")
+    assert (stage.budgets()[0], len(stage.budgets())) == (OWN, 2)
 
 
 def test_a_temporary_budget_of_the_user_does_not_stand_in(stage: Managed) -> None:
@@ -90,7 +88,7 @@ def test_a_temporary_budget_of_the_user_does_not_stand_in(stage: Managed) -> Non
 
 @pytest.mark.parametrize("how", ["deleted", "turned off", "deselected"])
 def test_the_nodepool_is_given_back_as_it_was(stage: Managed, how: str) -> None:
-    # This is the very pause that noderotation writes, as `check` prints it.
+    # This is the pause that `check` prints.
     copy = {
         "nodes": "0",
         "reasons": ["Underutilized"],
@@ -99,7 +97,7 @@ def test_the_nodepool_is_given_back_as_it_was(stage: Managed, how: str) -> None:
     }
     stage.add_pool(budgets=[OWN, copy])
     stage.govern()
-    assert stage.budgets()[-1] == copy | {"duration": "4h15m0s"}
+    assert len(stage.budgets()) == 3
     if how == "deleted":
         stage.api.delete("RotationPolicy", "nightly")
     elif how == "turned off":
@@ -123,7 +121,7 @@ def test_a_dry_run_writes_nothing(stage: Managed) -> None:
 def test_without_rotate_drifted_the_drift_stays_with_karpenter(stage: Managed) -> None:
     stage.add_pool()
     stage.govern(rotateDrifted=False)
-    assert (stage.blocks("Drifted"), len(stage.budgets()), stage.unprotected()) == (False, 2, None)
+    assert (stage.blocks("Drifted"), len(stage.budgets()), stage.unprotected()) == (False, 1, None)
 
 
 def test_an_invalid_policy_does_not_unblock_the_drift_at_once(stage: Managed) -> None:
@@ -222,19 +220,27 @@ def test_an_urgent_rotation_pauses_consolidation_everywhere_until_it_is_verified
     stage.wait_until("the rotation is verified", is_over, 1800)
     assert stage.claims().isdisjoint(original)
     stage.pause(61)
+    assert stage.blocks("Underutilized", name="pb")
+    stage.skip(HOUR)
     assert not stage.blocks("Underutilized")
     assert not stage.blocks("Underutilized", name="pb")
     assert len(stage.patches) == 6
 
 
-def test_a_rotation_in_its_window_needs_no_patch(stage: Managed) -> None:
+def test_a_rotation_in_its_window_pauses_consolidation_until_an_hour_after_it(
+    stage: Managed,
+) -> None:
     stage.add_pool()
     stage.govern(maintenanceWindows=[EVENING | {"start": "02:00", "end": "03:00"}])
     original = stage.claims()
     stage.drift()
     stage.pause(900)
     assert stage.claims().isdisjoint(original)
-    assert stage.patches == ["pa"]
+    stage.skip(timedelta(minutes=40))
+    assert stage.blocks("Underutilized")
+    stage.pause(900)
+    assert not stage.blocks("Underutilized")
+    assert len(stage.patches) == 3
 
 
 def test_windows_that_never_close_pause_consolidation_only_for_rotations(stage: Managed) -> None:
@@ -307,7 +313,7 @@ def test_a_lost_answer_adds_no_entry_twice(stage: Managed) -> None:
     stage.add_pool()
     stage.govern()
     stage.pause(61)
-    assert (len(stage.budgets()), stage.unprotected()) == (3, None)
+    assert (len(stage.budgets()), stage.unprotected()) == (2, None)
     assert names.BUDGETS_REFUSED not in stage.marks()
 
 
@@ -319,7 +325,7 @@ def test_an_edit_between_the_read_and_the_patch_is_kept(stage: Managed) -> None:
     stage.add_pool()
     stage.on_patch = race
     stage.govern()
-    assert (stage.budgets()[0], len(stage.budgets())) == (OWN, 3)
+    assert (stage.budgets()[0], len(stage.budgets())) == (OWN, 2)
 
 
 @pytest.mark.parametrize(("count", "blocks_drift"), [(50, False), (49, True)])
@@ -346,7 +352,7 @@ def test_a_damaged_annotation_removes_nothing(stage: Managed, damaged: str) -> N
     before = stage.budgets()
     stage.pause(120)
     stage.mark(names.MANAGED_BUDGETS, damaged)
-    assert stage.budgets()[:4] == before
+    assert stage.budgets()[:3] == before
     assert stage.unprotected() is None
     stage.api.delete("RotationPolicy", "nightly")
     stage.pause(1)

@@ -54,7 +54,7 @@ def test_apply_writes_only_the_policy(managed: Installed, run: Run) -> None:
     spec = managed.stored(POLICIES)["suggested"]["spec"]
     assert merged(spec, RECOMMENDED_SPEC) == spec
     assert managed.budgets_of_user() == [OWN]
-    assert managed.managed().keys() == {"drift", "windows"}
+    assert managed.managed().keys() == {"drift"}
     assert "warning: 0, failed: 0" in done.stdout
     assert "nothing to change" in run(*APPLY, "--yes").stdout
 
@@ -73,7 +73,7 @@ def test_apply_removes_the_static_entries_once_the_others_are_in_place(
     done = run(*APPLY, "--yes")
     assert (done.exit_code, managed.written()) == (0, ["nightly", "api"]), done.output
     assert managed.budgets_of_user() == [OWN]
-    assert managed.managed().keys() == {"drift", "windows"}
+    assert managed.managed().keys() == {"drift"}
     assert (
         "restored"
         not in managed.stored(POOLS)["api"]["metadata"]["annotations"][names.MANAGED_BUDGETS]
@@ -99,15 +99,14 @@ def test_flags_that_are_not_given_keep_the_policys_values(managed: Installed, ru
     assert (windows(managed), "nothing to change" in done.stdout) == (before, True)
     run("suggest", "--apply", "--yes", "--start=21:00", "--end=23:00")
     assert windows(managed) == [window | {"start": "21:00"}]
-    assert managed.managed()["windows"] == "0 19 * * mon,tue,wed,thu,fri"
-    assert len(managed.budgets()) == 3
+    assert len(managed.budgets()) == 2
 
 
 def test_a_temporary_stop_does_not_pass_for_protection(managed: Installed, run: Run) -> None:
     put(managed.server, merged(ordinary(), {"spec": {"disruption": {"budgets": [{"nodes": "0"}]}}}))
     assert run(*APPLY, "--yes").exit_code == 0
     assert managed.budgets_of_user() == [{"nodes": "0"}]
-    assert managed.managed().keys() == {"drift", "windows"}
+    assert managed.managed().keys() == {"drift"}
 
 
 @pytest.mark.parametrize(
@@ -206,4 +205,4 @@ def test_the_pause_for_earlier_windows_is_removed_too(managed: Installed, run: R
     static = merged(ordinary(), {"spec": {"disruption": {"budgets": [OWN, DRIFT_BUDGET, PAUSE]}}})
     put(managed.server, static, policy("12:00-14:00", "Europe/Berlin", **RELEASED_SPEC))
     assert run(*APPLY, "--yes").exit_code == 0
-    assert (managed.budgets_of_user(), managed.managed()["windows"]) == ([OWN], "0 10 * * *")
+    assert (managed.budgets_of_user(), list(managed.managed())) == ([OWN], ["drift"])

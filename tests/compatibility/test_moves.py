@@ -221,7 +221,14 @@ def test_a_pod_that_fails_during_a_hold_goes_back(stored: Cluster) -> None:
 @pytest.mark.slow_except(one_in=2)
 def test_a_repair_finishes_without_a_window(stored: Cluster) -> None:
     course = Repairing(stored)
-    _assert_is_rotated(course)
+    if PREFIX + "active-rotation" in course.cluster.notes() or not _unready(stored.objects):
+        _assert_is_rotated(course)
+    else:
+        # Before the rotation has begun, evicting the dead Pod is enough.
+        course.run_for(minutes=10)
+        assert (_unready(course.cluster.objects), course.faults) == (set(), [])
+        assert len(course.cluster.evicted) == 1
+        assert "DeadPodEvicted" in {each["reason"] for each in course.cluster.events.values()}
     assert len(set(course.cluster.evicted)) == len(course.cluster.evicted)
 
 

@@ -98,8 +98,11 @@ def test_an_existing_policy_that_moves_first_gets_the_pause() -> None:
 
 
 def test_a_pause_for_most_of_the_week_comes_with_a_note() -> None:
-    result = suggested(pool(), flags="--start 00:00 --end 20:00")
-    assert "NodePool api will be paused for 6d5h20m a week" in str(result["notes"])
+    flags = "--start 00:00 --end 20:00"
+    static = suggested(budgeted(DRIFT_BUDGET), policy(**RECOMMENDED_SPEC), flags=flags)
+    assert "NodePool api will be paused for 6d5h20m a week" in str(static["notes"])
+    # The hook server pauses consolidation only during rotations.
+    assert "will be paused" not in str(suggested(pool(), flags=flags)["notes"])
 
 
 def test_new_hours_get_a_new_pause_in_the_place_of_the_old_one() -> None:

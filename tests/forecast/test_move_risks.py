@@ -61,6 +61,26 @@ def test_no_other_pdb_is_named(
     assert ("PDBBlocksReturn" in codes(plan)) is is_named
 
 
+REPAIRS = policy(rotateDrifted=True, drift={"repairOutsideWindows": True})
+
+
+@pytest.mark.parametrize(
+    ("rules", "pdb", "is_named"),
+    [
+        (REPAIRS, chart_pdb(2), True),
+        (REPAIRS, chart_pdb(2, unhealthyPodEvictionPolicy="AlwaysAllow"), False),
+        (REPAIRS, counted(budget("api", 1), 1, 1), False),
+        (MOVE_FIRST, chart_pdb(2), False),
+    ],
+    ids=["default", "always-allow", "other-pdb", "no-repairs"],
+)
+def test_a_pdb_that_would_keep_dead_pods_is_named(
+    rules: Object, pdb: Object, *, is_named: bool
+) -> None:
+    text = prose("plan --for 3d", rules, pool(), node("a", "40h"), *pods("web", "a", 2), pdb)
+    assert ("AlwaysAllow in PodDisruptionBudget shop/from-the-chart" in text) is is_named
+
+
 def slow_to_stop(on: str) -> list[Object]:
     replicas = pods("web", on, 2)
     for each in replicas:

@@ -23,6 +23,7 @@ from hooks.history.model import Gap, Interval, NodeInventory, Outcome
 from hooks.history.retention import Retention, StoredRecord
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -37,7 +38,11 @@ from hooks.rotation.model.records import (
     Workload,
 )
 from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.urgent import Eviction, Repairs
+from hooks.rotation.model.writes import EvictDeadPod
+from hooks.rotation.reports.events import event_about
 from hooks.sync.history import HistoryWriter
+from noderotation.forecast.history.incidents import PoolIncident, summarize_incidents
 from tests.support.lanes import with_lane
 from tests.support.observations import observed
 
@@ -303,6 +308,25 @@ def test_a_stale_request_neither_ends_a_halt_nor_repeats_it() -> None:
     assert [each.resumed_at for each in store(ledger).incidents] == [None, at(30)]
     ledger.observe(seen(40, pool=halted), ())
     assert ledger.changed_inventory() is None
+
+
+def test_evictions_of_dead_pods_are_one_incident_once_they_happen() -> None:
+    evictions = tuple(Eviction(name, Workload("shop", "Deployment", "web"), at(5)) for name in "ab")
+    pool = replace(POOL, repair=Repairs(at(5), at(5), frozenset(), frozenset(), evictions))
+    event = event_about(pool, "name", "DeadPodEvicted", "note", at(10))
+    write = EvictDeadPod("api", evictions, "a", "shop", "web-1", "uid", at(10), ZERO, event)
+    ledger = Ledger("api", at(0))
+    ledger.observe(seen(10, pool=pool), ())
+    assert store(ledger).incidents == ()
+    for second in (20, 30):
+        evicting = Decision(Step.IDLE, Reason.OUTSIDE_WINDOW, writes=(write,))
+        ledger.observe(seen(second, pool=pool), (evicting,))
+    (incident,) = store(ledger).incidents
+    assert (incident.type, incident.workloads) == ("DeadPodsEvicted", ("Deployment shop/web",))
+    assert incident.message.endswith("were evicted from the Drifted NodeClaim a, b.")
+    assert list(summarize_incidents([PoolIncident("api", incident)])) == [
+        "The period has 1 repair."
+    ]
 
 
 def test_a_broken_workload_is_a_failed_verification_without_a_halt() -> None:

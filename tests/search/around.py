@@ -48,6 +48,7 @@ class Rules(NamedTuple):
     """Only a search that has these also damages the records of a move, and forges requests."""
     on_hold: Thing | None = None
     """The policy with a query that holds."""
+    forges_repairs: bool = False
 
 
 class Move(NamedTuple):
@@ -280,7 +281,7 @@ def rules(**spec: Any) -> Rules:
 
 
 def _policy(state: State, rules: Rules) -> Iterator[Move]:
-    normal, suspended, other_strategies, on_hold = rules
+    normal, suspended, other_strategies, on_hold, _ = rules
     if state.policy is not normal:
         yield Move("the policy is as it was", 0, partial(state._replace, policy=normal))
     else:

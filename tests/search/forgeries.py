@@ -5,12 +5,16 @@ The hook server's response goes to the sender, so nothing of it reaches the Node
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from functools import cache
 
 from hooks import names
+from tests.search.apps import node_of
+from tests.search.clock import now_of
 from tests.search.state import Groups, State, find, put, shown
 from tests.search.things import Thing, changed, noted
+from tests.support.workloads import app_of, set_drifted
 
 
 def forgeries(state: State) -> Iterator[tuple[str, Groups, Thing]]:
@@ -44,6 +48,35 @@ def forgeries(state: State) -> Iterator[tuple[str, Groups, Thing]]:
         request._replace(pool=moves_first, claims=claims),
         _with(state.policy, "MoveFirst"),
     )
+
+
+def forged_repairs(state: State) -> Iterator[tuple[str, Groups, Thing]]:
+    """Yield a request in which all nodes are Drifted and closed, and the eviction of each Pod is decided."""
+    if state.pool is None or state.policy is None:
+        return
+    now = now_of(state)
+    evictions = [
+        {
+            "claim": node_of(pod).removeprefix("node-"),
+            "workload": ["default", "ReplicaSet", app_of(pod.obj)],
+            "at": now,
+        }
+        for pod in state.apps
+        if node_of(pod)
+    ]
+    record = {"since": now, "until": now, "claims": [], "broken": [], "evictions": evictions}
+    notes = ((names.REPAIR, json.dumps(record)), (names.FREEZE, None), (names.HOLD, None))
+    request = shown(state)._replace(
+        claims=tuple(claim if claim.name == "new" else _drifted(claim) for claim in state.claims),
+        nodes=tuple(noted(host, ((names.CLOSED_AT, now),)) for host in state.nodes),
+    )
+    yield "all is Drifted", request._replace(pool=noted(state.pool, notes[1:])), state.policy
+    yield "evictions are decided", request._replace(pool=noted(state.pool, notes)), state.policy
+
+
+@cache
+def _drifted(claim: Thing) -> Thing:
+    return changed(claim, lambda obj: set_drifted(obj, "2026-11-29T19:30:00Z"))
 
 
 @cache

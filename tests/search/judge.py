@@ -13,7 +13,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
-from tests.search import move_judge, safety_judge
+from tests.search import move_judge, repair_judge, safety_judge
 from tests.search.clock import now_of
 from tests.search.hands import WORKLOADS, Hands
 from tests.search.promises import LANES, LIFE, expect, ready
@@ -312,6 +312,8 @@ def left(state: State) -> list[str]:
         found += [pod.name for pod in state.pods if not pod.deleting]
     for host in state.nodes:
         if pool is not None and not going and safety_judge.must_stay_closed(state, pool, host):
+            continue
+        if pool is not None and not going and repair_judge.may_stay_closed(state, pool, host):
             continue
         if move_judge.may_stay_protected(state, host):
             continue

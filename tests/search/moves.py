@@ -13,7 +13,7 @@ from itertools import combinations
 
 from tests.search import passes
 from tests.search.around import Move, Rules, cluster, helpful, operators, reprieves
-from tests.search.forgeries import forgeries
+from tests.search.forgeries import forged_repairs, forgeries
 from tests.search.state import ANSWERED, NO_RESULTS, WRITING, Flight, Groups, State, shown
 from tests.search.things import Thing
 
@@ -23,8 +23,10 @@ def moves(state: State, rules: Rules, *, free: bool = False) -> Iterator[Move]:
     yield from _passes(state, free=free)
     if not free:
         yield from _mishaps(state)
-    if not free and rules.other_strategies and state.old is None:
-        for claims, request, policy in forgeries(state):
+    if not free and (rules.other_strategies or rules.forges_repairs) and state.old is None:
+        for claims, request, policy in (forged_repairs if rules.forges_repairs else forgeries)(
+            state
+        ):
             forge = partial(passes.begin_forged, state, request, policy)
             yield Move(f"a forged request says that {claims}", 1, forge)
     yield from helpful(state)

@@ -27,11 +27,11 @@ from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.holds import HoldQuery, QueryResult
 from hooks.rotation.model.observation import Observation, RotationSettings, observe
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Write
+from hooks.rotation.model.writes import EvictDeadPod, Write
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync
 from hooks.sync.deciding import decide_lane, stop_remaining_lanes
-from tests.search import judge, move_judge, stop_judge
+from tests.search import judge, move_judge, repair_judge, stop_judge
 from tests.search.around import removed
 from tests.search.clock import now_of
 from tests.search.hands import Effect, Reads
@@ -90,6 +90,7 @@ def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
     known = state.remembered if remembers else NO_RESULTS
     found = _first_lane(state, request, state.policy, known)
     move_judge.decided(state, found.jobs)
+    repair_judge.decided(state, request, found.jobs)
     state = stop_judge.read(state)
     if state.remembered != known:
         state = state._replace(remembered=known)
@@ -299,8 +300,9 @@ def _landed(state: State, flight: Flight, job: Job, effect: Effect) -> State:
         stop_judge.node_patched(state, effect.node)
         state = after(state, nodes=put(state.nodes, effect.node))
         judge.protected(state, effect.node)
+    judge_of_evictions = repair_judge if isinstance(job.write, EvictDeadPod) else move_judge
     for pod in effect.evicted_pods:
-        state = move_judge.evicted(state, pod)
+        state = judge_of_evictions.evicted(state, pod)
     if effect.deployment is not None:
         state = state._replace(deployment=effect.deployment)
     if effect.deleted_pod is not None:

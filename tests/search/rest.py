@@ -17,6 +17,7 @@ from tests.search.clock import CLOCK, LAST, in_next_phase
 from tests.search.hands import reads
 from tests.search.judge import FROZEN, left
 from tests.search.promises import expect
+from tests.search.repair_judge import is_drifted
 from tests.search.safety_judge import is_halted, must_stay_closed, synced
 from tests.search.state import ANSWERED, NO_RESULTS, WRITING, State, after, shown
 from tests.search.things import noted
@@ -113,6 +114,9 @@ def _reads_at_rest(state: State) -> bool:
     # Changes to Pods cause no sync. So a NodePool with a recorded failure keeps reading its workloads, and a
     # Node that is closed for a running Job is read until that Job has ended.
     if is_halted(pool) or pool.note(names.RETURNS) or pool.note(names.UNRECOVERED):
+        return False
+    # Drifted nodes are read for dead Pods, and the evictions are judged.
+    if pool.note(names.REPAIR) or any(map(is_drifted, state.claims)):
         return False
     if any(must_stay_closed(state, pool, node) for node in state.nodes):
         return False

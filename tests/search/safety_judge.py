@@ -155,6 +155,8 @@ def synced(state: State, new: State) -> None:
     failing = {node_of(pod) for pod in unready(state)} | {
         n.name for n in state.nodes if not ready(n)
     }
+    # The node that has caused the halt by turning NotReady may be Ready again by now.
+    failing |= {now["move"].get("successor")} if now.get("node_failed") else set()
     blamed = set(now.get("faulty", ())) - set(was.get("faulty", ()))
     expect(holds=blamed <= failing, promise="halt: closes a healthy node")
     for name in _broken_nodes(new) - _broken_nodes(state):

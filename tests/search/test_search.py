@@ -26,6 +26,7 @@ from tests.search.explore import Beginning, Search
 from tests.search.fixture import again, dump, file_of, fixture_of
 from tests.search.move_beginnings import move_beginnings
 from tests.search.promises import Broken
+from tests.search.repair_beginnings import repair_beginnings
 from tests.search.rest import Rest, whole_pass
 from tests.search.safety_beginnings import SAFETY, safety_beginnings
 from tests.search.state import State
@@ -43,6 +44,7 @@ DISTURBANCES = {
     "a workload is broken": 1, "a move is decided": 1, "a scout is late": 1,
     "a scout is starting": 1, "a restart is late": 1, "a surge is decided": 1,
     "a scout is failing": 1, "a canary soaks": 1,
+    "a Pod is dead by day": 1, "a Pod is dead in a window": 1,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
@@ -94,7 +96,7 @@ def _search(name: str) -> Found:
 
 
 def _every_beginning() -> tuple[Beginning, ...]:
-    return (*beginnings(), *safety_beginnings(), *move_beginnings())
+    return (*beginnings(), *safety_beginnings(), *move_beginnings(), *repair_beginnings())
 
 
 def _named(name: str) -> Beginning:
@@ -167,6 +169,14 @@ def test_the_promises_of_a_return_are_not_kept_by_doing_nothing(name: str) -> No
     assert [claim.name for claim in end.claims] == ["old"]
     assert end.pool is not None
     assert [each.node for each in end.pool.value.returns.moves] == ["node-old"]
+
+
+def test_the_promises_about_dead_pods_are_not_kept_by_doing_nothing() -> None:
+    state = _named("a Pod is dead by day").state
+    for _ in range(3):
+        state = whole_pass(state)
+    assert [node_of(pod) for pod in state.apps] == [""]
+    assert [host.name for host in state.nodes if host.value.closed] == ["node-other", "node-third"]
 
 
 def test_on_its_last_chance_a_node_is_drained_although_its_workload_is_degraded() -> None:

@@ -21,7 +21,7 @@ from hooks.rotation.checks.may_move import hazards
 from hooks.rotation.checks.may_move.lasting import LASTING
 from hooks.rotation.checks.may_start import pool_checks
 from hooks.rotation.checks.may_start.candidate import Situation
-from hooks.rotation.checks.may_write import guards, pre_delete
+from hooks.rotation.checks.may_write import dead_pods, guards, pre_delete
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
@@ -31,11 +31,12 @@ from hooks.rotation.move import guard as eviction
 from hooks.rotation.move import pace
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move_context import MovingRotation
-from hooks.rotation.state import closed_nodes
+from hooks.rotation.state import closed_nodes, evictions
 from hooks.rotation.state.node_marks import NodeChange
 from hooks.rotation.steps import blocked_drain, finish, move, placeholder, way_back
 from hooks.rotation.upkeep import closed_nodes as closing
-from hooks.rotation.upkeep import halt, repair, setbacks
+from hooks.rotation.upkeep import halt, setbacks
+from hooks.rotation.upkeep.repair import review
 from hooks.rotation.upkeep.verify import context as verify
 from hooks.sync import deciding
 from tests.search import passes, stop_judge
@@ -45,6 +46,7 @@ from tests.search.explore import Beginning, Search, Trace
 from tests.search.fixture import again, dump
 from tests.search.move_beginnings import move_beginnings
 from tests.search.promises import Broken
+from tests.search.repair_beginnings import repair_beginnings
 from tests.search.rest import Rest
 from tests.search.safety_beginnings import safety_beginnings
 from tests.support import scene
@@ -185,13 +187,7 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     ),
     "repair: of a healthy or current node": (
         "a verification times out",
-        (
-            (
-                repair,
-                "_wanted",
-                lambda *_, **__: NEEDLESS_REPAIR,
-            ),
-        ),
+        ((review, "_record", lambda *_: NEEDLESS_REPAIR),),
     ),
     "health: forced a blocker that may end": (
         "a blocker that may end",
@@ -356,6 +352,44 @@ def test_a_fault_of_a_move_is_found(
     assert trace is not None
     assert trace.promise.startswith(promise)
     dump(beginning, trace.steps, trace.promise, tmp_path)
+
+
+def _is_running(pool: Any, write: Any, _pod: object) -> bool:
+    return not pool.deleting and pool.pause_reason(write.now) is None
+
+
+def _whatever_the_pod(reader: Any, write: Any, _pod: object) -> bool:
+    return bool(reader.claim(write.claim).drifted)
+
+
+REPAIR_MUTANTS: dict[str, tuple[int, tuple[tuple[object, str, object], ...]]] = {
+    "repair: evicted a Pod that is not dead": (
+        0,
+        ((apply, "may_evict_dead_pod", _whatever_the_pod),),
+    ),
+    "repair: evicted in a pool that is paused": (1, ((dead_pods, "_is_decided", _yes),)),
+    "repair: evicted without a persisted decision": (1, ((dead_pods, "_is_decided", _is_running),)),
+    "repair: evicted from a node that is not Drifted": (
+        0,
+        ((dead_pods, "repairable_claims", _yes),),
+    ),
+    "repair: evicted while a Drifted node was open": (
+        0,
+        ((review, "_may_evict_now", _yes), (closing, "_for_repair", _no_hazards)),
+    ),
+    "L1: left at rest: Node node-other": (0, ((evictions, "is_evicting", _yes),)),
+}
+"""For each promise about dead Pods, the disturbances and the faults with which it must break."""
+
+
+@pytest.mark.parametrize("promise", REPAIR_MUTANTS)
+def test_a_fault_of_a_repair_is_found(promise: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    disturbances, changes = REPAIR_MUTANTS[promise]
+    for where, name, instead in changes:
+        monkeypatch.setattr(where, name, instead)
+    trace = Search(repair_beginnings()[0], disturbances, most=3 * SOON).run().broken
+    assert trace is not None
+    assert trace.promise.startswith(promise)
 
 
 def _breaks(beginning: Beginning, steps: list[str]) -> str:

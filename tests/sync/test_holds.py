@@ -16,7 +16,7 @@ from hooks import names
 from hooks.prometheus import Prometheus
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.holds import Hold, HoldQuery, QueryResult
-from hooks.rotation.model.writes import DeleteRotatedClaim, DeregisterNode, EvictPods
+from hooks.rotation.model.writes import DeleteRotatedClaim, DeregisterNode, EvictDeadPod, EvictPods
 from hooks.rotation.state.records import to_annotation
 from tests.support.calls import Watched, hook_of, live_of
 from tests.support.fixtures import NODEPOOL, Fixture, every, load
@@ -75,7 +75,7 @@ def advances(fixture: Fixture, decisions: Sequence[Decision]) -> list[object]:
     existing = str(fixture.request.get("attachments"))
     found: list[object] = []
     for each in decisions:
-        found += [w for w in each.writes if isinstance(w, DeleteRotatedClaim)]
+        found += [w for w in each.writes if isinstance(w, DeleteRotatedClaim | EvictDeadPod)]
         found += [w for w in each.writes if isinstance(w, EvictPods) and w.move.returned is None]
         if each.step in {Step.START, Step.START_FALLBACK, Step.DECIDE_DELETE, Step.BEGIN_MOVE}:
             found.append(each.step)
@@ -98,7 +98,9 @@ def test_a_hold_stops_all_but_a_return_and_stays_while_its_query_holds(
     usual, usual_decisions = sync(fixture)
     assert sync(with_queries(fixture))[0] == usual
     assert len(queries.runs) <= 1
-    if all(each.step in {Step.IDLE, Step.DRAINING, Step.GO_BACK} for each in usual_decisions):
+    is_repairing = names.REPAIR in str((fixture.request["object"], usual))
+    steps = {each.step for each in usual_decisions}
+    if steps <= {Step.IDLE, Step.DRAINING, Step.GO_BACK} and not is_repairing:
         assert queries.runs == []
 
     queries.result = FIRING

@@ -106,5 +106,6 @@ def test_a_drift_that_is_dated_in_the_future_delays_nothing() -> None:
 def test_a_node_is_read_once_for_the_order() -> None:
     run = drifted_pool("a", "b", "c")
     sync(run)
+    run.cluster.reads.clear()
     assert sync(run) == ["n00", "n01"]
-    assert run.cluster.reads.count("list pods node-n02") == 1
+    assert "list pods node-n02" not in run.cluster.reads

@@ -111,7 +111,9 @@ def test_one_replica_fails_on_a_good_image() -> None:
 
 def test_a_rotation_outside_the_windows_must_repair_a_node_that_the_twin_knows_to_be_bad() -> None:
     image = app(incidents.bad_image, DAY, repair=8 * HOUR)
-    run = play(cluster_of(*singles(1), image, until=DAY + 11 * HOUR, strategy="Surge"))
+    # Without that field, no dead Pod is evicted by day.
+    features = {"strategy": "Surge", "drift": {"repairOutsideWindows": False}}
+    run = play(cluster_of(*singles(1), image, until=DAY + 11 * HOUR, **features))
     assert unrequested_starts_outside_windows(run)
     assert broken_rules(run) == set()
     run.bad_nodes.clear()

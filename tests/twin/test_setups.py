@@ -118,22 +118,22 @@ def test_a_loop_of_consolidations_ends_after_three_attempts() -> None:
 @pytest.mark.parametrize(
     ("setup", "pauses", "expected"),
     [
-        (Setup.NODEROTATION, True, [("0 1 * * wed,sat", "5h20m0s")]),
-        (Setup.NODEROTATION, False, []),
-        (Setup.ALONE, True, []),
-        (Setup.TUNED, True, []),
+        (Setup.NODEROTATION, True, True),
+        (Setup.NODEROTATION, False, False),
+        (Setup.ALONE, True, False),
+        (Setup.TUNED, True, False),
     ],
 )
 def test_only_the_run_with_noderotation_pauses_consolidation(
-    setup: Setup, pauses: bool, expected: list[tuple[str, str]]
+    setup: Setup, pauses: bool, expected: bool
 ) -> None:
-    cluster = Variant(recommended=True).applied_to(Cluster(singles(1), duration=DAY))
+    image = Arrival("image", incidents.new_image, DAY)
+    cluster = Variant(recommended=True).applied_to(Cluster((*singles(1), image), duration=3 * DAY))
     cluster = replace(cluster.with_default_consolidation(), pauses_consolidation=pauses)
     cluster = replace(cluster, features=cluster.features | {"manageBudgets": pauses})
     (life,) = play(cluster, setup).lives("NodePool")
-    budgets = life[-1].obj["spec"]["disruption"]["budgets"]
-    found = [each for each in budgets if each.get("reasons") == ["Underutilized"]]
-    assert [(each["schedule"], each["duration"]) for each in found] == expected
+    pausing = ["Underutilized" in str(e.obj["spec"]["disruption"].get("budgets")) for e in life]
+    assert (any(pausing), pausing[-1]) == (expected, False)
 
 
 def test_the_groups_have_what_the_docs_say() -> None:

@@ -345,7 +345,7 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
     """Yield each rotation that started outside the windows, or that gained nothing."""
     cluster = run.cluster
     for attempt in unrequested_starts_outside_windows(run):
-        if not _is_repair(run, attempt):
+        if not _is_repair(run, attempt) and not _frees_a_dead_pod(run, attempt):
             when = f"{attempt.at:%a %d %b %H:%M}"
             yield f"the rotation of NodeClaim {attempt.claim} started outside the windows, on {when}"
     for drain in (drain for drain in run.drains if drain.rotated):
@@ -411,6 +411,25 @@ def _is_repair(run: Timeline, attempt: Attempt) -> bool:
         if any(node_of(pod) and fails_because_of(spoiled.obj, pod) for pod in versions):
             return True
     return False
+
+
+def _frees_a_dead_pod(run: Timeline, attempt: Attempt) -> bool:
+    """Return whether the node was Drifted, and a PDB kept a dead Pod there that may need the new image.
+
+    That is the known exception to the windows, which ``healthy_pods_stopped_by_day`` counts.
+    """
+    moment = attempt.at + timedelta.resolution
+    (claim,) = (each for each in run.before("NodeClaim", moment) if name_of(each) == attempt.claim)
+    budgets = run.before("PodDisruptionBudget", moment)
+    closed = {
+        namespace_of(each)
+        for each in budgets
+        if not each["status"]["disruptionsAllowed"]
+        and each["spec"].get("unhealthyPodEvictionPolicy") != "AlwaysAllow"
+    }
+    pods = (pod for pod in run.before("Pod", moment) if namespace_of(pod) in closed)
+    hosts = {node_of(pod) for pod in pods if is_service(pod) and not is_serving(pod)}
+    return is_true(claim, "Drifted") and claim["status"].get("nodeName") in hosts
 
 
 def healthy_pods_stopped_by_day(run: Timeline) -> list[Stop]:

@@ -71,18 +71,6 @@ def consolidation_pause(
     return ConsolidationPause(existing, missing, after, fits=room > 0)
 
 
-def weekly_pauses(
-    policy: Policy, grace: ParsedDuration, now: datetime, *, limit: int
-) -> tuple[Pause, ...]:
-    """Return at most ``limit`` pauses around the windows, or none if they would never let consolidation run.
-
-    Giving up consolidation for good costs money, so only the user may choose that.
-    """
-    after = time_after_window(policy, grace)
-    pauses = _missing_on_day(policy.windows, after, (), now.toordinal(), limit)
-    return () if _paused_time(pauses) == ALWAYS.duration else pauses
-
-
 # Both functions go through every minute of a week, and each sync of a NodePool needs their results.
 _paused_time = lru_cache(maxsize=256)(paused_time)
 

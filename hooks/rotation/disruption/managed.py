@@ -12,11 +12,10 @@ from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from hooks.rotation.disruption.budgets import active_until, schedule_of
+from hooks.rotation.disruption.budgets import active_until
 from hooks.rotation.disruption.consolidation_pause import (
     can_pause,
     time_after_window,
-    weekly_pauses,
 )
 from hooks.rotation.model.disruption import (
     DEFAULT_BUDGETS,
@@ -33,7 +32,7 @@ from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.unrotatable import is_retired
-from hooks.rotation.policy.windows import DAY, occurrences
+from hooks.rotation.policy.windows import DAY
 
 Policies = tuple[Policy | InvalidPolicy, ...]
 
@@ -41,6 +40,8 @@ MAX_RESTORATIONS: Final = 3
 """How often in a day noderotation adds its entries again after another tool has removed them."""
 _RENEWALS_PER_LEASE: Final = 7
 _HOUR: Final = timedelta(hours=1)
+_AFTERMATH: Final = timedelta(hours=1)
+"""How long consolidation stays paused after an attempt or an eviction, so that it moves no Pod once more."""
 
 
 class Obstacle(StrEnum):
@@ -106,7 +107,7 @@ def depends_on_other_pools(pool: Pool, policies: Policies, now: datetime) -> boo
 
 
 def exposed_until(pools: Iterable[Pool], policies: Policies, now: datetime) -> datetime | None:
-    """Return until when one of the NodePools may have an untested successor outside its weekly pause.
+    """Return until when one of the NodePools may have an untested successor.
 
     Karpenter can consolidate the Pods of any NodePool onto that successor, if they tolerate its taints.
     """
@@ -118,7 +119,14 @@ def exposed_until(pools: Iterable[Pool], policies: Policies, now: datetime) -> d
         after = time_after_window(policy, pool.termination_grace_period)
         if (until := pool.urgent_until(now)) is not None:
             ends.append(add_clamped(until, after))
-        if _has_successor_in_use(pool) and not _is_in_weekly_pause(pool, policy, after, now):
+        finished = (
+            pool.last_eviction,
+            pool.last_failure_at,
+            *(e.last_rotation_at for e in pool.lanes),
+        )
+        recent = (at for at in finished if isinstance(at, datetime) and abs(now - at) < _AFTERMATH)
+        ends += (at + _AFTERMATH for at in recent)
+        if _has_successor_in_use(pool):
             # The end of the rotation is not known. A full hour keeps the entry from changing in every sync.
             ends.append(add_clamped(now.replace(minute=0, second=0, microsecond=0), after + _HOUR))
     return max(ends, default=None)
@@ -130,14 +138,6 @@ def _has_successor_in_use(pool: Pool) -> bool:
         not lane.is_waiting and (lane.anchor is not None or lane.pending_verification is not None)
         for lane in pool.lanes
     )
-
-
-def _is_in_weekly_pause(pool: Pool, policy: Policy, after: timedelta, now: datetime) -> bool:
-    if not weekly_pauses(policy, pool.termination_grace_period, now, limit=MAX_BUDGETS):
-        return False
-    # The margin lets the next pause begin before the weekly one ends.
-    earliest_end = min(add_clamped(now, MAX_CLOCK_SKEW - after), now)
-    return bool(occurrences(policy.windows, earliest_end, now + timedelta(microseconds=1)))
 
 
 def wanted_change(
@@ -192,15 +192,9 @@ def _wanted_entries(
     elif policy.rotate_drifted:
         # Karpenter must patch the nodes that noderotation cannot. The cause may pass, so the block runs out.
         entries.append(_active(BudgetPurpose.DRIFT, pool, now))
-    if can_pause(pool) and pool.disruption.consolidates:
-        # The two timed entries keep their places, so that the weekly ones do not change with them.
-        weekly = weekly_pauses(policy, pool.termination_grace_period, now, limit=room - 2)
-        entries += (
-            OwnBudget(BudgetPurpose.WINDOWS, schedule_of(each), format_go_duration(each.duration))
-            for each in (weekly if can_rotate else ())
-        )
-        if ends := list(filter(None, (exposed, _frozen_until(pool, now)))):
-            entries.append(_timed(BudgetPurpose.PAUSE, pool, now, min(max(ends), now + lease)))
+    ends = list(filter(None, (exposed, _frozen_until(pool, now))))
+    if ends and can_pause(pool) and pool.disruption.consolidates:
+        entries.append(_timed(BudgetPurpose.PAUSE, pool, now, min(max(ends), now + lease)))
     # The same entry is there already if the record was lost. Nothing proves that it is not the user's.
     wanted = [each for each in entries if each is not None and each.manifest not in of_user]
     return tuple(wanted[: max(room, 0)])

@@ -188,7 +188,7 @@ def _gap_without_policy(
 
 
 def holds_back_consolidation(pool: Pool, policy: Policy | None, now: datetime) -> bool:
-    """Return whether the hook server pauses consolidation during a pause or ``rotate --now``."""
+    """Return whether the hook server pauses consolidation during rotations and during a pause."""
     if policy is None or len(pool.disruption.of_user) > _MAX_OF_USER:
         return False
     return _obstacle(pool, policy, now) in {None, Obstacle.CANNOT_ROTATE}
@@ -254,8 +254,8 @@ def _missing_pauses(
     pause = consolidation_pause(policy, pool.termination_grace_period, disruption, now)
     if pause is None:
         return ()
-    # If the windows never close for long, the hook server pauses consolidation for each rotation instead.
-    if pause.is_permanent and holds_back_consolidation(pool, policy, now):
+    # The hook server pauses consolidation for each rotation instead.
+    if holds_back_consolidation(pool, policy, now):
         return ()
     return pause.budgets
 

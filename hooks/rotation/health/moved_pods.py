@@ -49,13 +49,18 @@ class FailingPod:
     verdict: Verdict
     workload: Workload
     rotation: VerificationRecord
-    """The rotation that moved Pods to the Pod's node."""
+    """The rotation that moved Pods to the Pod's node. It has no ``claim`` if Karpenter launched that node."""
     works_on_old_node: bool = False
 
     @property
     def pod(self) -> Pod:
         """The Pod that fails."""
         return self.verdict.pod
+
+    @property
+    def origin(self) -> str:
+        """The name of the rotation's old NodeClaim, or of the Node that Karpenter has launched."""
+        return self.rotation.claim or self.pod.node_name
 
     def counts_at(self, now: datetime) -> bool:
         """Return whether the failure has lasted, and points to the node's revision."""

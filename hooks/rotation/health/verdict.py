@@ -19,6 +19,13 @@ MAX_STARTUP: Final = timedelta(hours=3)
 """The longest start that is believed, from a Pod's past or from its probes."""
 RECENT: Final = timedelta(hours=1)
 """How long a crash or the loss of a Pod counts. Healthy containers also crash now and then."""
+LONGEST_BACKOFF: Final = timedelta(minutes=5)
+"""The longest time for which the kubelet delays the restart of a crashed container."""
+_FIRST_BACKOFF: Final = timedelta(seconds=10)
+_DOUBLINGS: Final = 5
+"""How often the back-off doubles before it reaches its limit."""
+_SHORTEST_RUN: Final = timedelta(minutes=1)
+"""A Pod that fails sooner after its start has never worked."""
 _KUBELET_DELAY: Final = timedelta(seconds=10)
 """How long a working kubelet takes to report a change."""
 
@@ -244,6 +251,32 @@ def time_needed_to_start(pod: Pod, believed: timedelta = MAX_STARTUP) -> timedel
     if pod.last_crash is None:
         rest = max(rest - init, ZERO)
     return min(init + rest, MAX_STARTUP) if rest <= believed else init
+
+
+def failing_since(verdict: Verdict) -> datetime:
+    """Return when a Pod that is not healthy began to fail. For a crash loop, that is an estimate."""
+    pod = verdict.pod
+    crash = pod.last_crash
+    if crash is None or crash.ran >= RECENT or verdict.sign is not Sign.CRASHING:
+        return pod.last_change or verdict.since
+    # Each restart changes the Ready condition, so only their number shows how long the loop has lasted.
+    doublings = min(crash.restarts, _DOUBLINGS)
+    waited = _FIRST_BACKOFF.total_seconds() * (2**doublings - 1)
+    waited += LONGEST_BACKOFF.total_seconds() * (crash.restarts - doublings)
+    lasted = waited + crash.ran.total_seconds() * crash.restarts
+    latest = pod.last_change or verdict.since
+    age = (latest - pod.created).total_seconds() if isinstance(pod.created, datetime) else 0
+    return latest - timedelta(seconds=min(lasted, age))
+
+
+def has_worked(verdict: Verdict) -> bool:
+    """Return whether a failing Pod had worked on its node, as opposed to failing from its start."""
+    pod = verdict.pod
+    if time_to_fail(pod) >= _SHORTEST_RUN:
+        return True
+    if pod.last_crash is None or not isinstance(pod.started, datetime):
+        return False
+    return failing_since(verdict) - pod.started >= LONGEST_BACKOFF
 
 
 def time_to_fail(pod: Pod) -> timedelta:

@@ -14,6 +14,7 @@ class Purpose(StrEnum):
     JOBS = "jobs"
     HALT = "halt"
     MOVE = "move"
+    REPAIR = "repair"
 
 
 class Closing(NamedTuple):
@@ -21,7 +22,7 @@ class Closing(NamedTuple):
 
     purpose: Purpose
     claim: str = ""
-    """For a move, the name of its old NodeClaim."""
+    """For a move, the name of its old NodeClaim. For a repair, that of the Node's own NodeClaim."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,9 +29,9 @@ class BudgetPurpose(StrEnum):
     DRIFT = "drift"
     """It leaves Drifted nodes to noderotation, and ends unless it is renewed."""
     WINDOWS = "windows"
-    """It pauses consolidation around the maintenance windows, in every week."""
+    """Release 0.7.0 paused consolidation around every window with it. It is only removed now."""
     PAUSE = "pause"
-    """It pauses consolidation once: during a user's pause, or for rotations outside the windows."""
+    """It pauses consolidation once: during a user's pause, or for rotations and repairs."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -175,6 +175,11 @@ class Policy:
         return self.jobs is not None and bool(self.jobs.close_before)
 
     @property
+    def repairs_by_day(self) -> bool:
+        """Whether a repair may evict dead Pods, and move healthy ones, outside the maintenance windows."""
+        return self.repairs_outside_windows and self.rotate_drifted
+
+    @property
     def may_forgo_successor(self) -> bool:
         """Whether the policy ever allows a node to be deleted before its replacement is ready."""
         return self.fallback or self.recreate

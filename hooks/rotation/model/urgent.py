@@ -10,10 +10,13 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import MAX_CLOCK_SKEW, ZERO
+from hooks.rotation.model.records import Workload
 
 MAX_DURATION: Final = timedelta(hours=24)
 OVERTIME: Final = timedelta(hours=1)
 """How long after the end of its maintenance window, or of its request, a move still evicts Pods."""
+EVICTION_TIME: Final = timedelta(minutes=3)
+"""How long the Drifted Nodes stay closed for the eviction of a dead Pod, unless its new node is starting."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,11 +37,34 @@ class UrgentRequest:
 
 
 @dataclass(frozen=True, slots=True)
+class Eviction:
+    """The decision to evict a workload's dead Pods from a Drifted node, which then stays closed."""
+
+    claim: str
+    workload: Workload
+    at: datetime
+    """When the eviction was decided."""
+    in_vain: bool = False
+    """Whether the replacement has failed too, or has found no node. That clears the node."""
+
+    def is_open(self, now: datetime) -> bool:
+        """Return whether the Pods may be evicted now."""
+        return not self.in_vain and abs(now - self.at) < EVICTION_TIME
+
+    def is_for(self, claim: str, workload: Workload, now: datetime) -> bool:
+        """Return whether the workload's dead Pods may be evicted from the named NodeClaim's node now."""
+        is_same = self.claim == claim and self.workload.identity == workload.identity
+        return is_same and self.is_open(now)
+
+
+@dataclass(frozen=True, slots=True)
 class Repairs(UrgentRequest):
     """The request that the hook server writes itself. Its ``claims`` are a part of the ``broken`` ones."""
 
     broken: frozenset[str]
-    """The Drifted NodeClaims whose Pods their image or template has broken. They go first in any window."""
+    """The Drifted NodeClaims with dead Pods that cannot be evicted. They go first in any window."""
+    evictions: tuple[Eviction, ...] = ()
+    """The evictions of dead Pods, oldest first."""
 
 
 def open_until(request: UrgentRequest | None, now: datetime) -> datetime | None:

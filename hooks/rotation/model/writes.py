@@ -21,6 +21,7 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.present import Present
+from hooks.rotation.model.urgent import Eviction
 
 MAX_NOTE_BYTES: Final = 1000
 """The maximum length of an Event's message in bytes. The API server rejects more than 1,024."""
@@ -269,6 +270,27 @@ class EmitEvent:
     topic: str = ""
 
 
+@dataclass(frozen=True, slots=True)
+class EvictDeadPod:
+    """A request to evict a dead Pod from a Drifted node. A refusal does not stop the sync.
+
+    Before the eviction, noderotation reads the Pod, the NodePool and the NodeClaim again.
+    """
+
+    pool: str
+    evictions: tuple[Eviction, ...]
+    """The record that the NodePool must have. It must name the NodeClaim and the Pod's workload."""
+    claim: str
+    namespace: str
+    name: str
+    uid: str
+    now: datetime
+    timeout: timedelta
+    """The policy's ``recoveryTimeout``, by which the Pod is judged again."""
+    event: EmitEvent
+    """The Event with the reason. It is created first, so that no crash leaves an eviction without one."""
+
+
 # An EmitEvent in `Decision.writes` is sent in order with the other writes. An EmitEvent in
 # `Decision.events` is sent after all writes.
 Write: TypeAlias = (
@@ -281,6 +303,7 @@ Write: TypeAlias = (
     | DeleteRotatedClaim
     | DeletePlaceholder
     | EvictPods
+    | EvictDeadPod
     | UndoRestarts
     | DeleteUnusedClaim
     | EmitEvent

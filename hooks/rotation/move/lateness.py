@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks.rotation.health.recovery import quote_cause
+from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.soak import has_relapsed, soak_end
 from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge
 from hooks.rotation.health.versions import version_hash
@@ -14,6 +16,7 @@ from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.urgent import EVICTION_TIME, Eviction
 from hooks.rotation.model.verdicts import Cause, Sign, Verdict
 from hooks.rotation.move import overlap
 from hooks.rotation.move.progress import Progress
@@ -28,15 +31,18 @@ def with_outcome(
     now: datetime,
     *,
     may_force: bool,
+    evictions: Sequence[Eviction] | None = None,
 ) -> Progress:
     """Return the workload with its failure recorded, if it has failed in this sync or an earlier one.
 
     With ``may_force``, an only Pod that may keep its replacement from becoming Ready is stopped instead.
+    ``evictions`` are those of the NodePool's repair, or None if no repair could evict a late Pod.
     """
     if workload.record.has_failed:
         return replace(workload, record=_with_result_of_return(workload, safety, now))
     if workload.is_given_up:
         return workload
+    workload = _waiting_again(workload, evictions or ())
     relapsed_at = _unsteady_since(workload, move, safety, now)
     workload = replace(workload, record=replace(workload.record, relapsed_at=relapsed_at))
     if _cannot_soak(workload, move, safety):
@@ -49,9 +55,38 @@ def with_outcome(
     )
     if move.is_advancing and (lacks_a_lock or lacks_quota):
         return overlap.stopping_first(reader, workload, now)
-    if is_late:
+    if is_late and (evictions is None or not _awaits_repair(reader, workload, move, now)):
         return _outcome_of_late(reader, workload, move, now)
     return _outcome_of_abort(workload, move, now)
+
+
+def _waiting_again(workload: Progress, evictions: Sequence[Eviction]) -> Progress:
+    """Return the workload with a new wait, if a repair has evicted its late Pod."""
+    record = workload.record
+    if record.since is None or not record.awaits_replacement:
+        return workload
+    own = (
+        e for e in evictions if e.workload.identity == record.workload.identity and not e.in_vain
+    )
+    since = max((record.since, *(each.at for each in own)))
+    return replace(workload, record=replace(record, since=since))
+
+
+def _awaits_repair(reader: Reader, late: Progress, move: MoveState, now: datetime) -> bool:
+    """Return whether the late Pods are on other Drifted nodes, and a repair may yet evict them."""
+    if not late.returnable or now > min(each.deadline for each in late.returnable) + EVICTION_TIME:
+        return False
+    return all(_is_on_another_drifted_node(reader, each, move) for each in late.returnable)
+
+
+def _is_on_another_drifted_node(reader: Reader, verdict: Verdict, move: MoveState) -> bool:
+    """Return whether the Pod's failure shows nothing about the successor, and may be its own node's fault."""
+    node = verdict.pod.node_name
+    # Only the old node is known to have the Pod's image.
+    if node in {"", move.successor} or verdict.sign.may_lack_the_image:
+        return False
+    claim = claim_of_node(reader, reader.node(node))
+    return claim is not None and claim.drifted
 
 
 def _outcome_of_abort(workload: Progress, move: MoveState, now: datetime) -> Progress:
@@ -100,6 +135,7 @@ def _outcome_of_late(reader: Reader, late: Progress, move: MoveState, now: datet
         worst = min(late.returnable, key=lambda each: (not each.is_failing, each.deadline))
         # A second Pod can fail because the old Pod, which still runs, has a lock.
         may_lack_a_lock = not late.missing and worst.sign in {Sign.NOT_READY, Sign.CRASHING}
+        is_elsewhere = is_elsewhere or _is_on_another_drifted_node(reader, worst, move)
         is_in_doubt = (may_lack_a_lock or is_elsewhere) and worst.cause is Cause.REVISION
         return _failed(late, worst.sign, Cause.UNKNOWN if is_in_doubt else worst.cause, now)
     if late.unhealthy:

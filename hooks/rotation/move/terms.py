@@ -16,7 +16,7 @@ from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.verdicts import Sign, Verdict
 
 _MAX_SECONDS: Final = 366 * 24 * 3600
-_PATIENCE_BESIDE_HEALTHY_PODS: Final = 3
+PATIENCE_BESIDE_HEALTHY_PODS: Final = 3
 """How many times ``recoveryTimeout`` a running Pod gets on a node that is known to work."""
 
 
@@ -41,7 +41,7 @@ def judge_replacement(
         time_to_start += seconds(record.time_to_stop)
     # A Pod that runs no container loses no work by going back.
     if has_healthy_neighbour and pod.idle_since is None and not record.is_slow_anywhere:
-        time_to_start = max(time_to_start, _PATIENCE_BESIDE_HEALTHY_PODS * timeout)
+        time_to_start = max(time_to_start, PATIENCE_BESIDE_HEALTHY_PODS * timeout)
     terms = Terms(
         timeout,
         time_to_start,

@@ -17,8 +17,9 @@ from hooks.rotation.state.closed_nodes import closed_since
 def closed_events(view: View, closed: Mapping[str, Closing]) -> Iterator[EmitEvent]:
     """Yield a NodeClosed Event for each recently closed Node that stays closed."""
     for node in (node for node in view.obs.nodes if node.name in closed):
-        # The Events of a move explain its taints.
-        since = closed_since(node) if node.closed_for is None else None
+        # The Events of a move or a repair explain its taints.
+        is_explained = node.closed_for is not None or closed[node.name].purpose is Purpose.REPAIR
+        since = None if is_explained else closed_since(node)
         claim = view.claim_of(node) if since and view.now - since <= EVENT_REPEAT_PERIOD else None
         if claim is not None:
             purpose = "so that its Jobs can finish before its rotation"

@@ -65,6 +65,7 @@ def unhurried_claims(situation: Situation, queue: Iterable[Claim]) -> list[Claim
         claim
         for claim in (queued if len(queued) <= MAX_QUEUE else ())
         if claim.drifted
+        and claim.name not in situation.pool.suspect_nodes
         and priority_of(situation, claim) is Priority.DRIFTED
         and is_eligible(situation, claim)
     ]

@@ -61,8 +61,10 @@ def describe_failure(failures: FailedRotations) -> str:
     """Return sentences that say how the last rotation failed verification, and on which image."""
     record = failures.move
     workloads = name_workloads(failures.move.workloads)
-    what = f"these workloads did not recover: {workloads}"
-    if failures.node_failed:
+    what = f"these workloads {'did not recover' if record.claim else 'failed there'}: {workloads}"
+    if failures.has_unjoined_nodes:
+        what = "none has joined the cluster"
+    elif failures.node_failed:
         node = f"the new Node {record.successor}".rstrip()
         what = f"{node} turned NotReady"
         what += f". These workloads are affected: {workloads}" if workloads else ""
@@ -77,7 +79,10 @@ def describe_failure(failures: FailedRotations) -> str:
         else f"The new image is {name_image(record.new)},"
         f" and the last good image is {name_image(record.old)}."
     )
-    return f"After NodeClaim {record.claim} was rotated, {what}.{cause} {images}"
+    origin = (
+        f"NodeClaim {record.claim} was rotated" if record.claim else "Karpenter launched new nodes"
+    )
+    return f"After {origin}, {what}.{cause} {images}"
 
 
 def _has_same_image(record: VerificationRecord) -> bool:

@@ -55,7 +55,7 @@ from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.shortages import record_shortages
 from hooks.rotation.upkeep.drift import begin_drift_probe
-from hooks.rotation.upkeep.repair import changes_the_choice, current_repairs, store_repairs
+from hooks.rotation.upkeep.repair.review import changes_the_choice, current_repairs, store_repairs
 
 _REPAIRS_FIRST: Final = "The rotation starts in a moment, unless a broken node has to go first"
 

@@ -1,7 +1,7 @@
 """Says which Nodes should be closed to new Pods and why, and makes it so. No step closes or reopens a Node.
 
-Each reason comes from a stored record or from the Node's Jobs. So no way of ending a move, a return or a halt
-needs its own cleanup.
+Each reason comes from a stored record or from the Node's Jobs. So no way of ending a move, a return, a halt
+or a repair needs its own cleanup.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
+from typing import Final
 
 from hooks.rotation.context import View
 from hooks.rotation.model.closing import Closing, Purpose
@@ -19,12 +20,16 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.shares import shares_in
-from hooks.rotation.model.writes import CloseNode, EvictPods, ReopenNode, Write
+from hooks.rotation.model.writes import CloseNode, EvictDeadPod, EvictPods, ReopenNode, Write
 from hooks.rotation.reports.closing_events import closed_events, reopened_event
 from hooks.rotation.selection.closing_checks import cache_key
 from hooks.rotation.state.closed_nodes import close_change
+from hooks.rotation.state.evictions import claims_to_close
 from hooks.rotation.state.halt import faulty_nodes
 from hooks.rotation.upkeep.closing_for_jobs import JobsPlan, plan_for_jobs
+
+_MAX_REPAIR_CHANGES: Final = 25
+"""The most Nodes that one sync closes for a repair, and the most that it reopens. Each causes a sync."""
 
 
 def with_closed_nodes(view: View, decision: Decision) -> Decision:
@@ -32,7 +37,7 @@ def with_closed_nodes(view: View, decision: Decision) -> Decision:
     wanted, jobs = nodes_to_keep_closed(view, decision)
     writes = [*decision.writes, *_changes(view, wanted, jobs)]
     # A Pod that is evicted first could be scheduled on a Node that is about to be closed.
-    writes.sort(key=lambda write: isinstance(write, EvictPods))
+    writes.sort(key=lambda write: isinstance(write, EvictPods | EvictDeadPod))
     return replace(
         decision,
         writes=tuple(writes),
@@ -52,11 +57,12 @@ def nodes_to_keep_closed(view: View, decision: Decision) -> tuple[dict[str, Clos
         return wanted, JobsPlan()
     if not view.pool.deleting:
         # If a Node has several reasons to be closed, the later one in this list is recorded.
-        wanted = dict(_still_closed_for_moves(view, decision)) | dict(_for_halt(view)) | wanted
-    others = [
+        others = dict(_still_closed_for_moves(view, decision)) | dict(_for_halt(view))
+        wanted = dict(_for_repair(view)) | others | wanted
+    unexplained = [
         n for n in view.obs.nodes if n.closed and n.closed_for is None and n.name not in wanted
     ]
-    jobs = plan_for_jobs(view, decision, others)
+    jobs = plan_for_jobs(view, decision, unexplained)
     return dict.fromkeys(jobs.closed, Closing(Purpose.JOBS)) | wanted, jobs
 
 
@@ -117,7 +123,8 @@ def _has_other_move(view: View, decision: Decision, node: Node) -> bool:
     # The decision's own list is newer than the stored one.
     decided = None if decision.move is None else decision.claim
     # A Node names only the first move that has closed it. A return may need it to stay closed for longer.
-    claims = chain((node.closed_for,), _claims_that_go_back(view))
+    first = None if node.is_closed_for_repair else node.closed_for
+    claims = chain((first,), _claims_that_go_back(view))
     return any(_keeps_closed(view, name, node) for name in claims if name and name != decided)
 
 
@@ -146,6 +153,33 @@ def _keeps_closed(view: View, name: str, node: Node) -> bool:
         # Pods could fail on a Node that is reopened too early, and the next sync can still reopen it.
         return True
     return other is not None and other.returns.suspects(node.name)
+
+
+def _for_repair(view: View) -> Iterator[tuple[str, Closing]]:
+    """Yield the Nodes that a repair keeps closed. One sync closes and reopens only a few."""
+    closed = {node.name: node for node in view.obs.nodes if node.closed}
+    wanted = {claim.node_name: claim.name for claim in claims_to_close(view.obs)}
+    # A Node whose closing was refused within the last minute is in `examined`.
+    to_close = [n for n in wanted if n not in closed and cache_key(n) not in view.obs.examined]
+    if to_close and not _are_evictions_current(view):
+        to_close = []
+    for name in (*(name for name in wanted if name in closed), *to_close[:_MAX_REPAIR_CHANGES]):
+        yield name, Closing(Purpose.REPAIR, wanted[name])
+    # The old node of a rotation is the way back, so it never waits for its turn.
+    rotating = {lane.anchor for lane in view.pool.active_lanes}
+    obsolete = [n for n in closed.values() if n.is_closed_for_repair and n.name not in wanted]
+    for node in [each for each in obsolete if each.closed_for not in rotating][
+        _MAX_REPAIR_CHANGES:
+    ]:
+        yield node.name, Closing(Purpose.REPAIR, node.closed_for or "")
+
+
+def _are_evictions_current(view: View) -> bool:
+    with suppress(ReadError):
+        # The request can be stale or forged.
+        pool = view.reader.pool(view.pool.name)
+        return pool is not None and pool.evictions == view.pool.evictions
+    return False
 
 
 def _for_halt(view: View) -> Iterator[tuple[str, Closing]]:

@@ -1,7 +1,7 @@
 """Keeps a NodePool halted until there is evidence that its new nodes work.
 
-A changed image or template is no such evidence. It only lets :mod:`hooks.rotation.upkeep.repair` replace the
-failed nodes. Their Pods are broken already, so that costs no healthy node.
+A changed image or template is no such evidence. It only lets :mod:`hooks.rotation.upkeep.repair` heal the
+Pods on the failed nodes.
 """
 
 from __future__ import annotations
@@ -31,12 +31,15 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.records import FailedRotations, VerificationRecord, Workload
 from hooks.rotation.policy.schedule import storable_deadline
+from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.upkeep.faulty_nodes import find_faulty_nodes
 from hooks.rotation.upkeep.halt_handover import call_attention, copy_in, own_share
 
 _MAX_NODES_TO_READ: Final = 5
+_TIME_BETWEEN_TESTS: Final = timedelta(hours=12)
+"""How long a halt over nodes that have never joined lasts at least, so that each window tests them once."""
 
 
 class Evidence(StrEnum):
@@ -45,6 +48,7 @@ class Evidence(StrEnum):
     NODE_STAYS_READY = "a new node has stayed Ready"
     WORKLOADS_RECOVERED = "the workloads have recovered"
     NEW_REVISION_WORKS = "workloads run on a node with the changed image or template"
+    NEXT_WINDOW = "the next rotation can test whether new nodes join by now"
     HANDED_OVER = "the NodePool of the failed node has halted instead, and gets no further Pods"
 
 
@@ -132,7 +136,16 @@ def _evidence_of_recovery(view: View, policy: Policy, failures: FailedRotations)
     # so only another revision can end the halt.
     if _changed_revision_is_proven(view, policy, record):
         return Evidence.NEW_REVISION_WORKS
-    return None
+    return Evidence.NEXT_WINDOW if _may_launch_again(view, policy, failures) else None
+
+
+def _may_launch_again(view: View, policy: Policy, failures: FailedRotations) -> bool:
+    """Return whether nodes that have never joined may be tested again, because a later window is open."""
+    # Otherwise a cluster that launches no node by itself could never show a fix.
+    if not failures.has_unjoined_nodes or view.now - failures.at < _TIME_BETWEEN_TESTS:
+        return False
+    is_launching = any(not claim.ready and not claim.deleting for claim in view.obs.claims)
+    return not is_launching and open_occurrence(policy.windows, view.now) is not None
 
 
 def _may_fail_again(

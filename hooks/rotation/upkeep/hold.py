@@ -1,8 +1,8 @@
 """Puts a NodePool on hold while a query of its policy's ``safety.holdWhile`` returns a series or fails.
 
 A hold is the NodePool's ``hold`` annotation, which all steps and guards treat like a freeze. The queries run
-before each step that takes a rotation further. If one of them holds, the sync only stores the annotation. If
-that response is lost, the next sync wants the same step, and runs the queries again.
+before each step that takes a rotation or a repair further. If one of them holds, the sync only stores the
+annotation. If that response is lost, the next sync wants the same step, and runs the queries again.
 
 A hold stays until no query holds, also between the windows, so that ``status`` and ``plan`` show it.
 """
@@ -29,7 +29,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.model.writes import EmitEvent, EvictDeadPod
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.events import event_about, event_name
@@ -45,7 +45,7 @@ def with_hold(obs: Observation, decision: Decision, run_queries: RunQueries) -> 
     """Return the lane's decision with the beginning or the end of a hold, if one is due."""
     if obs.pool.hold is not None:
         return _review(obs, obs.pool.hold, decision, run_queries) if obs.last_turn else decision
-    if decision.step not in _HELD_STEPS or obs.pool.is_frozen(obs.now):
+    if not _can_be_held(decision) or obs.pool.is_frozen(obs.now):
         return decision
     hold = _first_hold(obs, _policy_of(obs), run_queries)
     if hold is None:
@@ -56,6 +56,16 @@ def with_hold(obs: Observation, decision: Decision, run_queries: RunQueries) -> 
         annotations={names.HOLD: to_annotation(hold)},
         figures=decision.figures,
         lane=decision.lane,
+    )
+
+
+def _can_be_held(decision: Decision) -> bool:
+    """Return whether the decision takes a rotation further, or may lead to the eviction of a dead Pod."""
+    if decision.step in _HELD_STEPS:
+        return True
+    is_evicting = any(isinstance(write, EvictDeadPod) for write in decision.writes)
+    return is_evicting or (
+        decision.step is Step.IDLE and bool(decision.annotations.get(names.REPAIR))
     )
 
 

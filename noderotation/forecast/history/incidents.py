@@ -1,14 +1,22 @@
-"""Select and describe the failed verifications and the halts of a period."""
+"""Select and describe the failed verifications, halts, holds and repairs of a period."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-from hooks.history.model import HALTED, ON_HOLD, Incident
+from hooks.history.model import DEAD_PODS_EVICTED, HALTED, ON_HOLD, VERIFICATION_FAILED, Incident
 from noderotation.forecast.history.archive import Archive
 from noderotation.forecast.history.period import Period
 from noderotation.forecast.wording import counted
+
+_NOUNS: Final = {
+    VERIFICATION_FAILED: "failed verification",
+    HALTED: "halt",
+    ON_HOLD: "hold",
+    DEAD_PODS_EVICTED: "repair",
+}
 
 
 class PoolIncident(NamedTuple):
@@ -33,7 +41,7 @@ class PoolIncident(NamedTuple):
 
 
 def incidents_of(archive: Archive, period: Period) -> list[PoolIncident]:
-    """Return the failed verifications and holds of the period and the halts that overlap it, oldest first."""
+    """Return the incidents of the period and the halts that overlap it, oldest first."""
     # A broken workload is dated to the start of its rotation, which can precede the period of its record.
     ended = {r.node.node_claim for r in archive.records if r.times.ended_at in period}
     found = (
@@ -48,9 +56,7 @@ def incidents_of(archive: Archive, period: Period) -> list[PoolIncident]:
 
 
 def summarize_incidents(incidents: Sequence[PoolIncident]) -> Iterator[str]:
-    """Yield a sentence that counts the failed verifications, the halts and the holds, if there are any."""
-    halts = sum(each.incident.type == HALTED for each in incidents)
-    holds = sum(each.incident.type == ON_HOLD for each in incidents)
-    counts = {"failed verification": len(incidents) - halts - holds, "halt": halts, "hold": holds}
-    if incidents:
-        yield f"The period has {' and '.join(counted(n, noun) for noun, n in counts.items() if n)}."
+    """Yield a sentence that counts the incidents of each type, if there are any."""
+    counts = Counter(each.incident.type for each in incidents)
+    if found := [counted(counts[kind], noun) for kind, noun in _NOUNS.items() if counts[kind]]:
+        yield f"The period has {' and '.join(found)}."

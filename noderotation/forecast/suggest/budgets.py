@@ -108,11 +108,6 @@ def _managed(needs: Needs, policy: Policy, request: Request, now: datetime) -> B
     if was_needed and will_block_drift(pool, policy, now):
         redundant += (each for each in disruption.of_user if each in DRIFT_BLOCKS)
     notes = (_REDUNDANT,) if redundant and not request.apply else ()
-    bare = replace(disruption, budgets=())
-    pause = consolidation_pause(policy, pool.termination_grace_period, bare, now)
-    is_new = needs.current is None or needs.current.windows != policy.windows
-    if is_new and can_pause(pool) and pause is not None and not pause.is_permanent:
-        notes = (*notes, *_cost_notes(pause.weekly))
     return Budgets(disruption, is_managed=True, redundant=tuple(redundant), notes=notes)
 
 

@@ -13,6 +13,7 @@ from noderotation.simulator.verdict.queries import annotation, has_condition, is
 _NEVER_READY = "sandbox.noderotation.io/ready-after"
 _LEAKS = "sandbox.noderotation.io/oom-after"
 _REJECTS = "sandbox.noderotation.io/rejected-images"
+_LACKS_REGISTRY = "sandbox.noderotation.io/unreachable-registries"
 
 
 def repairs(case: Case) -> set[tuple[int, str]]:
@@ -53,7 +54,7 @@ def _nodes_with_a_new_failure(moment: Moment) -> set[str]:
 
 
 def _has_fault(node: Object) -> bool:
-    return any(annotation(node, key) for key in (_NEVER_READY, _LEAKS, _REJECTS))
+    return any(annotation(node, key) for key in (_NEVER_READY, _LEAKS, _REJECTS, _LACKS_REGISTRY))
 
 
 def fails_because_of(node: Object, pod: Object) -> bool:
@@ -64,8 +65,11 @@ def fails_because_of(node: Object, pod: Object) -> bool:
     status = pod.get("status", {})
     if annotation(node, _NEVER_READY) == "never":
         return bool(status.get("phase") == "Running")
+    states = (each.get("state", {}) for each in status.get("containerStatuses", ()))
+    reasons = {each.get("waiting", {}).get("reason") for each in states}
     if annotation(node, _LEAKS):
-        states = (each.get("state", {}) for each in status.get("containerStatuses", ()))
-        return any(each.get("waiting", {}).get("reason") == "CrashLoopBackOff" for each in states)
+        return "CrashLoopBackOff" in reasons
+    if annotation(node, _LACKS_REGISTRY) and reasons & {"ErrImagePull", "ImagePullBackOff"}:
+        return True
     rejected = (annotation(node, _REJECTS) or "").split(",")
     return any(each.get("image") in rejected for each in pod["spec"].get("containers", ()))

@@ -23,7 +23,7 @@ from hooks.rotation.model.records import FailedRotations, Revision, Verification
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.urgent import UrgentRequest
 from tests.rotation.health.objects import NOW, reader_of
-from tests.rotation.health.test_broken_nodes import stopped
+from tests.rotation.repair.objects import stopped
 from tests.support.lanes import with_lane
 from tests.support.observations import observed
 

@@ -57,6 +57,7 @@ class _Reader:
     error: ReadError | None
     node_pools: Sequence[Pool]
     scalers: Sequence[Autoscaler] | ReadError
+    denial: str | ReadError
 
     def briefly(self) -> _Reader:
         return self
@@ -90,6 +91,11 @@ class _Reader:
         if self.error is not None:
             raise self.error
         return self.controllers.get(name)
+
+    def eviction_denial(self, _pod: Pod) -> str:
+        if isinstance(self.denial, ReadError):
+            raise self.denial
+        return self.denial
 
     def daemon_sets(self) -> tuple[Pod, ...]:
         return ()
@@ -125,14 +131,16 @@ def reader_of(
     error: ReadError | None = None,
     pools: Sequence[Pool] = (),
     scalers: Sequence[Autoscaler] | ReadError = (),
+    denial: str | ReadError = "",
 ) -> Reader:
     """Return a reader of the given objects. It has only the methods that the health checks call.
 
     ``wanted`` gives each controller, or just its number of replicas, by name. ``error`` is raised by each
-    read of a controller or of one NodePool.
+    read of a controller or of one NodePool. ``denial`` is the answer to the dry run of an eviction.
     """
     controllers = {
         name: each if isinstance(each, Controller) else Controller(app(name), each)
         for name, each in (wanted or {}).items()
     }
-    return cast("Reader", _Reader(pods, controllers, pdbs, nodes, claims, error, pools, scalers))
+    reader = _Reader(pods, controllers, pdbs, nodes, claims, error, pools, scalers, denial)
+    return cast("Reader", reader)

@@ -15,7 +15,7 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from tests.rotation.checks.test_drift_soak import POLICY, POOL, SOAK, drifted, node
 from tests.rotation.health.objects import MINUTE, NOW, pod, reader_of
-from tests.rotation.health.test_broken_nodes import HOUR, NEW, OLD, stopped
+from tests.rotation.repair.objects import HOUR, NEW, OLD, stopped
 from tests.support.observations import observed
 
 

@@ -97,12 +97,12 @@ def test_a_lock_is_urgent_if_nothing_shows_that_the_next_node_works(
 
 
 @pytest.mark.parametrize(
-    ("is_rejected", "urgency"), [(True, Urgency.REVISION_AT_FAULT), (False, Urgency.NONE)]
+    ("keys", "urgency"), [("ab", Urgency.REVISION_AT_FAULT), ("a", Urgency.NONE)]
 )
-def test_the_revision_is_urgent_only_without_doubt(is_rejected: bool, urgency: Urgency) -> None:
-    failures = (FailedWorkload(key, Cause.REVISION, is_rejected=is_rejected) for key in "ab")
+def test_the_first_verdict_against_the_revision_is_urgent(keys: str, urgency: Urgency) -> None:
+    failures = (FailedWorkload(key, Cause.REVISION) for key in keys)
     entry = replace(went_back(*failures), revision=Revision("bad"))
-    assert urgencies(entry) == [urgency] * 2
+    assert urgencies(entry) == [urgency] * len(keys)
 
 
 def test_a_workload_is_down_until_a_read_shows_a_ready_pod(monkeypatch: pytest.MonkeyPatch) -> None:

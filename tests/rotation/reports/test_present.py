@@ -129,6 +129,12 @@ STEPS: dict[str, tuple[Object, list[Object], str]] = {
     "halt": (halt(), [OLD, NEW, DOWN], "Pin the image 'ami-good'"),
     "halt, node deleted without a pin": (halt(), [OLD, web("a")], "Pin the image 'ami-good'"),
     "halt, next node is as bad": (halt(), [OLD, machine("c", "ami-bad"), web("c", CRASH)], "Pin"),
+    "halt, no pull": (halt(), [OLD, NEW, web("new", "ErrImagePull")], "If the registry is down"),
+    "halt, no node has joined": (
+        halt(replace(ROTATION, claim="", workloads=(), successor=""), node_failed=True),
+        [OLD],
+        "Pin the image 'ami-good'",
+    ),
     "halt, pinned": (halt(), [PINNED, OUTDATED, DOWN], ROLLBACK),
     "halt, pinned, another bad node": (
         halt(),
@@ -245,6 +251,30 @@ def test_the_pods_say_how_a_workload_is_doing(
     marks: Object, pods: list[Object], condition: Condition
 ) -> None:
     assert present(marks, OLD, NEW, deployment("web"), *pods).titles(condition) == [WEB.title]
+
+
+@pytest.mark.parametrize(
+    ("marks", "words"),
+    [
+        (halt(), "Report the image 'ami-bad' to AWS Support"),
+        (halt(), "The first old node expires on Tue 2026-11-10"),
+        (went_back(), "move the failing workloads to a managed node group"),
+        (went_back(Cause.UNKNOWN), "report its image to AWS Support"),
+    ],
+)
+def test_nobody_is_told_to_pin_an_image_in_eks_auto_mode(marks: Object, words: str) -> None:
+    auto = pool(marks=marks)
+    auto["spec"]["template"]["spec"]["nodeClassRef"] |= {"group": "eks.amazonaws.com"}
+    view = View(*observe("0s", RULES, auto, deployment("web"), OLD, NEW, web("a")))
+    step = present_of(view, affected_workloads(view)).step
+    assert words in step.message
+    assert step.action is Action.INVESTIGATE
+
+
+def test_the_wait_after_the_pin_needs_no_command_if_dead_pods_may_be_evicted() -> None:
+    rules = policy(rotateDrifted=True, drift={"repairOutsideWindows": True})
+    step = present(halt(), deployment("web"), PINNED, OUTDATED, DOWN, rules=rules).step
+    assert (step.action, "evicts the dead Pods" in step.text) == (Action.WAIT, True)
 
 
 def test_a_halt_without_its_workloads_is_resumed_only_after_the_pin() -> None:

@@ -146,7 +146,14 @@ def test_one_workload_is_a_warning_during_a_soak_and_two_halt_it() -> None:
     assert [event.reason for event in one.upkeep.events] == [Reason.MOVED_PODS_FAILING]
     two = reviewed_by_day(reader_of(stuck("db-0"), stuck("web-0"), wanted={"db": 1, "web": 1}))
     assert two.halt is not None
-    assert two.halt.during_soak
+    assert not two.halt.during_soak
+
+
+def test_only_pods_that_had_worked_may_recover_because_the_load_has_gone() -> None:
+    hung = (moved(name, ready=False, ready_since=NOW - 20 * MINUTE) for name in ("db-0", "web-0"))
+    review = reviewed_by_day(reader_of(*hung, wanted={"db": 1, "web": 1}))
+    assert review.halt is not None
+    assert review.halt.during_soak
 
 
 @pytest.mark.parametrize("soak", [None, MINUTE])

@@ -33,6 +33,7 @@ from noderotation.simulator.verdict.queries import (
     anchors,
     annotation,
     candidates,
+    has_condition,
     host_of,
     is_leaving,
     is_ready,
@@ -178,7 +179,7 @@ def _why_not_evictable(world: World, pod: Object) -> str:
         return ""
     claim = next((one for one in moving if node_of(one) == pod["spec"].get("nodeName")), None)
     if claim is None:
-        return "its node was not being moved"
+        return _why_not_dead(world, pod)
     if is_going_back(claim) or "stopped" in record_in(annotation(claim, MOVE)):
         return "the move had stopped or gone back"
     name = claim["metadata"]["name"]
@@ -193,6 +194,22 @@ def _why_not_evictable(world: World, pod: Object) -> str:
         if annotation(pool, lane_key(lanes[name], names.ABORT)) == name
         else ""
     )
+
+
+def _why_not_dead(world: World, pod: Object) -> str:
+    """Return why a repair must not evict the Pod, whose node is not being moved."""
+    claims = world["NodeClaim"].values()
+    claim = next((one for one in claims if node_of(one) == pod["spec"].get("nodeName")), None)
+    if claim is None or is_ready(pod) or not has_condition(claim, "Drifted"):
+        return "its node was not being moved, and it was no dead Pod on a Drifted node"
+    name = claim["metadata"]["name"]
+    pool = world["NodePool"].get(("", label(claim, POOL_LABEL) or ""))
+    recorded = record_in(annotation(pool, names.REPAIR)).get("evictions", ())
+    if all(each["claim"] != name for each in recorded):
+        return "the NodePool recorded no eviction from its node"
+    if name in anchors(pool).values():
+        return "its node was the way back of a rotation"
+    return "the NodePool was frozen" if annotation(pool, names.FREEZE) else ""
 
 
 INVARIANTS = (

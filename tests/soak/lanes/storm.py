@@ -57,6 +57,7 @@ from tests.support.graceful_drain import install_graceful_drain
 SURGE = {"readyTimeout": "60s", "retryBackoff": "10s", "failurePause": "5s"}
 MOVED = "rotations with MoveFirst"
 WENT_BACK = "moves that went back"
+DEAD = "evictions of dead Pods"
 URGENT = "urgent requests onto a bad image"
 SHARED = "storms with a shared workload, by number of NodePools:"
 _MOST_LANES = 4
@@ -291,6 +292,8 @@ class MoveStorm(Storm):
         for change in self._stage.changes:
             if record := record_in(annotation(change.object, MOVE)):
                 last[change.name, record["started"]] = record
+            is_new_event = change.kind == "Event" and change.type == "ADDED"
+            counted[DEAD] += is_new_event and change.object["reason"] == "DeadPodEvicted"
         for record in last.values():
             if "returned" in record:
                 counted[WENT_BACK] += 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.soak.lanes.storm import MOVED, SHARED, URGENT, WENT_BACK, WideStorm, weather
+from tests.soak.lanes.storm import DEAD, MOVED, SHARED, URGENT, WENT_BACK, WideStorm, weather
 
 pytestmark = pytest.mark.long
 
@@ -17,10 +17,16 @@ def test_no_invariant_breaks() -> None:
 
 
 def test_no_invariant_breaks_while_moves_go_back() -> None:
-    broken, counted = weather(7)
+    broken, counted = weather(11)
     assert broken == []
     assert counted[MOVED] >= 5
     assert counted[WENT_BACK] > 0
+
+
+def test_no_invariant_breaks_while_dead_pods_are_evicted() -> None:
+    broken, counted = weather(7)
+    assert broken == []
+    assert counted[DEAD] > 0
 
 
 def test_no_invariant_breaks_while_a_move_is_stopped() -> None:

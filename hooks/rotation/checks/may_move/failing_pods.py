@@ -112,16 +112,16 @@ def evidence_for_a_halt(
 ) -> list[FailingPod]:
     """Return the failures that together show that the new nodes are faulty, or an empty list.
 
-    They must come from ``failureThreshold`` rotations. The NodePool's returns add to the evidence.
+    They must come from ``failureThreshold`` rotations or launched nodes. The NodePool's returns add to the
+    evidence.
     """
     # A rotation that is still in its lane gets its own verdict first.
-    watched = {rotation.claim for rotation in pool.watch.rotations}
+    watched = {"", *(rotation.claim for rotation in pool.watch.rotations)}
     counted = [each for each in failures if each.counts_at(now) and each.rotation.claim in watched]
     returned = witnesses_of(each for each in pool.returns.moves if each.revision is not None)
     witnesses = against_the_revision([*returned, *map(_witness_of, counted)])
     evidence = [each for each in counted if _witness_of(each) in witnesses]
-    rotations = {each.rotation.claim for each in evidence}
-    return evidence if len(rotations) >= safety.failure_threshold else []
+    return evidence if len({each.origin for each in evidence}) >= safety.failure_threshold else []
 
 
 def _witness_of(failure: FailingPod) -> Witness:
@@ -146,10 +146,9 @@ def _concern_the_nodepool(failures: Sequence[FailingPod]) -> bool:
 def describe_moved_pod(failure: FailingPod) -> str:
     """Return sentences that name a failing workload and its node, and that quote the cause."""
     cause = quote_pod(failure.pod) or f"Pod {failure.pod.key} is not Ready"
-    return (
-        f"{failure.workload.title} is failing on the new Node {failure.pod.node_name} after the"
-        f" rotation of NodeClaim {failure.rotation.claim}. {cause}"
-    )
+    claim = failure.rotation.claim
+    origin = f" after the rotation of NodeClaim {claim}" if claim else ", but works on an old node"
+    return f"{failure.workload.title} is failing on the new Node {failure.pod.node_name}{origin}. {cause}"
 
 
 def _count_workloads(failures: Sequence[FailingPod]) -> int:

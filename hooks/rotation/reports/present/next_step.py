@@ -19,11 +19,12 @@ from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.fixes import rotation_of
 from hooks.rotation.reports.incident import is_refused
 from hooks.rotation.reports.present.revisions import Suspect, step_of_repair
-from hooks.rotation.reports.present.workloads import moves_in_progress
+from hooks.rotation.reports.present.workloads import moves_in_progress, untested_nodes
 from hooks.rotation.state.halt import name_workloads
 from hooks.rotation.state.workloads import workload_key
 
 _IN_DOUBT: Final = frozenset({Condition.DOWN, Condition.DEGRADED, Condition.UNKNOWN})
+_ROLL_BACK: Final = " If the new image or template is the cause, roll that back."
 _RETRY: Final = "noderotation then tries again by itself."
 
 
@@ -134,7 +135,7 @@ def _about_workload(view: View, state: WorkloadState) -> NextStep:
         suspect = Suspect(view, record)
         if suspect.is_corrected and not _has_other_cause(view, state):
             return suspect.replacement()
-        return _investigate(state, " If the new image or template is the cause, roll that back.")
+        return _investigate(state, _ROLL_BACK)
     for entry in reversed(view.pool.returns.moves):
         old = view.claim_named(entry.claim)
         if old is not None and entry.successor in hosts and not _has_other_cause(view, state):
@@ -144,14 +145,17 @@ def _about_workload(view: View, state: WorkloadState) -> NextStep:
             )
     is_broken = _among((state,), (each.workload for each in view.pool.unrecovered.broken))
     if state.failing or state.cause or is_broken:
-        return _investigate(state)
+        return _investigate(state, "" if hosts.isdisjoint(untested_nodes(view)) else _ROLL_BACK)
     return _wait(view, f"{state.workload.title} is starting.")
 
 
 def _has_other_cause(view: View, state: WorkloadState) -> bool:
     """Return whether the workload's Pods report something that no other machine image would change."""
-    causes = {judge(pod, view.now, view.terms).cause for pod in state.failing}
-    return causes == {Cause.WORKLOAD}
+    return _causes_of(view, state) == {Cause.WORKLOAD}
+
+
+def _causes_of(view: View, state: WorkloadState) -> set[Cause]:
+    return {judge(pod, view.now, view.terms).cause for pod in state.failing}
 
 
 def _investigate(state: WorkloadState, hint: str = "") -> NextStep:
@@ -177,18 +181,27 @@ def _after_halt(view: View, halt: FailedRotations, states: Sequence[WorkloadStat
         return suspect.replacement()
     # Workloads that have left the faulty nodes, or that work at night, do not clear the revision.
     if not is_corrected and halt.move.changes_revision:
-        step = suspect.correction()
-        if not halt.node_failed and all(each.condition not in _IN_DOUBT for each in states):
-            resume = f"`noderotation resume {view.pool.name}`"
-            hint = f"No Pod fails now. Only if you have fixed another cause, run {resume} instead."
-            step = step._replace(text=f"{step.text} {hint}")
-        return step
+        return _with_other_causes(view, suspect.correction(), halt, states)
     if failing:
         return _investigate(failing[0])
     if halt.node_failed and suspect.nodes:
         command = f"kubectl describe node {suspect.nodes[0].node_name}"
         return NextStep(Action.INVESTIGATE, "Find out why the new node has failed:", command)
     return _end_of_halt(view, halt, states, is_corrected=is_corrected)
+
+
+def _with_other_causes(
+    view: View, step: NextStep, halt: FailedRotations, states: Sequence[WorkloadState]
+) -> NextStep:
+    """Return the correction of the revision, with a sentence if the halt can have another cause."""
+    if {cause for each in states for cause in _causes_of(view, each)} == {Cause.SURROUNDINGS}:
+        hint = "If the registry is down, the halt ends when it is back. If it works for old nodes:"
+        return step._replace(text=f"{hint} {step.text}")
+    if halt.node_failed or any(each.condition in _IN_DOUBT for each in states):
+        return step
+    resume = f"`noderotation resume {view.pool.name}`"
+    hint = f"No Pod fails now. Only if you have fixed another cause, run {resume} instead."
+    return step._replace(text=f"{step.text} {hint}")
 
 
 def _end_of_halt(
@@ -233,17 +246,23 @@ def _after_return(view: View, entry: Return, old: Claim) -> NextStep:
     sentences = [f"Ask the team of {workloads} why its new Pod failed."]
     if any(each.may_lack_a_lock for each in entry.failures):
         sentences.append("If two of its Pods cannot run at once, it needs the strategy Recreate.")
-    if record.new_image not in {"", old.revision.image}:
-        sentences.append(
-            f"If the new image {record.new_image!r} is the cause, pin the last good one."
-        )
+    sentences += _about_the_revision(view, entry, old)
+    return NextStep(Action.INVESTIGATE, " ".join((*sentences, _RETRY)))
+
+
+def _about_the_revision(view: View, entry: Return, old: Claim) -> Iterator[str]:
+    """Yield what to do if the successor's image or template has caused the return."""
+    image = rotation_of(entry, old).new_image
+    if view.pool.auto_mode:
+        yield "If the new node is the cause, report its image to AWS Support."
+    elif image not in {"", old.revision.image}:
+        yield f"If the new image {image!r} is the cause, pin the last good one."
     elif entry.drifted and old.drifted:
         good = f"the image {old.revision.image!r}" if old.revision.image else "the last good image"
-        sentences.append(
+        yield (
             "The Pod failed on a node with a new image or template. If that is the cause, pin"
             f" {good}, or revert the change."
         )
-    return NextStep(Action.INVESTIGATE, " ".join((*sentences, _RETRY)))
 
 
 def _failed_workloads(view: View, entry: Return) -> Sequence[Workload]:

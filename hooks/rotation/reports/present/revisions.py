@@ -13,7 +13,8 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.present import Action, NextStep
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord
-from hooks.rotation.reports.present.stops import find_obstacles
+from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.reports.present.stops import find_obstacles, format_time
 
 _CHANGED: Final = "The image or template has been changed"
 
@@ -39,6 +40,8 @@ class Suspect:
                 " happened on a new node, and nothing shows that its image has changed."
             )
             return NextStep(Action.REVERT_CHANGE, text)
+        if self._obs.pool.auto_mode:
+            return NextStep(Action.INVESTIGATE, self._advice_for_auto_mode())
         good = f"the image {record.old.image!r}" if record.old.image else "the last good image"
         text = (
             f"Pin {good} in the node class of NodePool {self._pool}. Until then, Karpenter launches nodes"
@@ -49,6 +52,16 @@ class Suspect:
             text += " Skip this step if you have already set a newer image."
         return NextStep(Action.PIN_IMAGE, text)
 
+    def _advice_for_auto_mode(self) -> str:
+        old = (c for c in self._obs.claims if c.revision.image == self._record.old.image)
+        expiry = min(filter(None, (deadline(c) for c in old if not c.deleting)), default=None)
+        life = "" if expiry is None else f" The first old node expires on {format_time(expiry)}."
+        return (
+            f"Report the image {self._record.new_image!r} to AWS Support, because only AWS chooses the"
+            f" image in EKS Auto Mode.{life} If no fix arrives by then, move the failing workloads to a"
+            " managed node group, whose image you can pin."
+        )
+
     def replacement(self) -> NextStep:
         """Return the step that removes the faulty nodes after the correction."""
         left = [claim for claim in self.nodes if claim.drifted and not claim.deleting]
@@ -56,16 +69,29 @@ class Suspect:
         if dead := next((claim for claim in left if self._is_dead(claim)), None):
             text = f"{_CHANGED}. Delete the faulty node, which is NotReady:"
             return NextStep(Action.REPLACE_NODES, text, f"kubectl delete nodeclaim {dead.name}")
+        policy = self._view.governance.policy
+        if policy is not None and policy.repairs_by_day and not find_obstacles(self._view):
+            return _wait_for_evictions(self._pool)
         image = self._record.new_image if self._has_new_image else ""
         return _replacement_of(View(self._obs, self._view.reader), left, image)
 
     def _is_dead(self, claim: Claim) -> bool:
+        if not claim.ready:
+            return True
         with suppress(ReadError):
             if claim.node_name == self._record.successor:
                 node = self._view.failures_reader.node(claim.node_name)
                 return node is not None and not node.ready
         node = self._view.node_named(claim.node_name)
         return node is not None and not node.ready
+
+
+def _wait_for_evictions(pool: str) -> NextStep:
+    text = (
+        f"Wait. {_CHANGED}. noderotation evicts the dead Pods from the faulty nodes, and replaces those"
+        " nodes in the next window. To follow that:"
+    )
+    return NextStep(Action.WAIT, text, f"noderotation status {pool} --watch")
 
 
 def step_of_repair(view: View) -> NextStep | None:

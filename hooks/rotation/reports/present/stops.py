@@ -64,7 +64,7 @@ def _obstacle(view: View, held: HeldBy) -> Obstacle:
     if held.word == "freeze" and held.until is not None:
         cancel = f"noderotation pause {pool} --cancel"
         return Obstacle(
-            f"Rotations are paused until {_time(held.until)}.",
+            f"Rotations are paused until {format_time(held.until)}.",
             NextStep(Action.WAIT, f"Wait, or end the pause with `{cancel}`."),
             NextStep(Action.UNBLOCK, f"{_BLOCKS_REPAIR} End the pause:", cancel),
         )
@@ -100,12 +100,15 @@ def _hold(pool: str, hold: Hold) -> Obstacle:
 def describe_failures(view: View, halt: FailedRotations | None) -> Iterator[str]:
     """Yield sentences about the NodePool's halt, and about the moves that went back."""
     if halt is not None:
-        what = f"{name_workloads(halt.move.workloads)} failed after a rotation"
-        if halt.node_failed:
+        where = "after a rotation" if halt.move.claim else "on nodes that Karpenter has launched"
+        what = f"{name_workloads(halt.move.workloads)} failed {where}"
+        if halt.has_unjoined_nodes:
+            what = "new nodes have not joined the cluster"
+        elif halt.node_failed:
             what = "a new node turned NotReady"
-        halted = f"Rotations are halted, because {what} ({_time(halt.at)})."
+        halted = f"Rotations are halted, because {what} ({format_time(halt.at)})."
         if halt.deadline is not None:
-            halted += f" The next node still expires on {_time(halt.deadline)}."
+            halted += f" The next node still expires on {format_time(halt.deadline)}."
         yield halted
     standing = view.pool.returns.standing
     claims = (view.claim_named(each.claim) for each in view.pool.returns.latest_of_each_node)
@@ -113,16 +116,17 @@ def describe_failures(view: View, halt: FailedRotations | None) -> Iterator[str]
     if not kept:
         return
     names = format_name_list([claim.name for claim in kept], 3)
-    sentences = [f"The move off NodeClaim {names} went back ({_time(standing[-1].at)})."]
+    sentences = [f"The move off NodeClaim {names} went back ({format_time(standing[-1].at)})."]
     if any(move.returned for _, move in moves_in_progress(view)):
         sentences = [f"The failed Pods are going back to NodeClaim {names}."]
     if returns_against_the_revision(view.pool.returns):
         sentences.append("The rollout waits.")
     sentences.append("Do not delete the old node.")
     if expiry := min(filter(None, map(deadline, kept)), default=None):
-        sentences.append(f"Karpenter expires it on {_time(expiry)}.")
+        sentences.append(f"Karpenter expires it on {format_time(expiry)}.")
     yield " ".join(sentences)
 
 
-def _time(at: datetime) -> str:
+def format_time(at: datetime) -> str:
+    """Return a time as the present state shows it."""
     return f"{at.astimezone(UTC):%a %Y-%m-%d %H:%M} UTC"

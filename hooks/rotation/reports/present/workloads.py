@@ -7,6 +7,7 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks.rotation.checks.may_start.drift_soak import soak_of
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import Health, read_health, workloads_of_pods
 from hooks.rotation.health.evidence import new_claims
@@ -19,6 +20,7 @@ from hooks.rotation.model.present import Condition, WorkloadState
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.move.terms import seconds
+from hooks.rotation.policy.windows import DAY
 from hooks.rotation.reports.failed_workloads import failures_of_repairs
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
@@ -42,6 +44,7 @@ def affected_workloads(view: View) -> list[Workload]:
     found = recorded_failures(view)
     for _, move in moves_in_progress(view):
         found += (each.workload for each in move.workloads if each.since or each.failed_at)
+    found += (each.workload for each in view.pool.evictions)
     for node in _new_nodes(view)[:_MAX_NODES]:
         with suppress(ReadError):
             pods = reschedulable_pods(view.failures_reader.pods_on(node))
@@ -77,7 +80,14 @@ def _new_nodes(view: View) -> list[str]:
         nodes += (claim.node_name for claim in new_claims(view.obs, pool.failures.move))
     nodes += (entry.successor for entry in reversed(pool.returns.moves))
     nodes += (host for rotation in pool.watch.rotations for host in rotation.hosts)
-    return [name for name in dict.fromkeys(nodes) if name]
+    return [name for name in dict.fromkeys((*nodes, *untested_nodes(view))) if name]
+
+
+def untested_nodes(view: View) -> list[str]:
+    """Return the Nodes of a revision that is less than a day old, including those of a scale-up."""
+    if not any(claim.drifted for claim in view.obs.claims):
+        return []
+    return [claim.node_name for claim in soak_of(view.obs, DAY).nodes]
 
 
 def read_states(view: View, workloads: Sequence[Workload], most: int) -> tuple[WorkloadState, ...]:
@@ -96,7 +106,7 @@ def _read_state(view: View, workload: Workload) -> WorkloadState:
         return WorkloadState(workload, Condition.UNKNOWN)
     if not health.size:
         return WorkloadState(workload, Condition.GONE)
-    terms = Terms(view.terms.timeout, _time_to_start(view, workload))
+    terms = Terms(view.terms.timeout, time_to_start(view, workload))
     verdicts = (judge(pod, view.now, terms) for pod in sorted(health.pods, key=lambda pod: pod.key))
     failing = tuple(each.pod for each in verdicts if each.is_failing)
     cause = ""
@@ -112,7 +122,7 @@ def _read_state(view: View, workload: Workload) -> WorkloadState:
     return WorkloadState(workload, Condition.UP)
 
 
-def _time_to_start(view: View, workload: Workload) -> timedelta:
+def time_to_start(view: View, workload: Workload) -> timedelta:
     """Return how long the rotations in progress let a slow workload start."""
     times = [startup_allowance(record, workload) for record in _drains(view)]
     for _, move in moves_in_progress(view):

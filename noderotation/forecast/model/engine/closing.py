@@ -21,6 +21,7 @@ from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.state.closed_nodes import closed_since
+from hooks.rotation.state.evictions import claims_to_close
 from hooks.rotation.state.halt import faulty_nodes
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.job_ends import expected_end
@@ -122,6 +123,8 @@ class ClosedNode:
     """The name of the NodeClaim whose move keeps the Node closed, or None."""
     is_suspect: bool
     """Whether that move has gone back, because Pods failed on the Node."""
+    for_repair: bool = False
+    """Whether the Node is closed because dead Pods are evicted, or have been."""
 
 
 def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> Iterator[ClosedNode]:
@@ -129,6 +132,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
     jobs = (policy and policy.jobs) or Jobs()
     claims = {claim.node_name: claim.name for claim in obs.claims}
     faulty = faulty_nodes(obs.pool, policy)
+    repaired = {claim.node_name for claim in claims_to_close(obs)}
     for node in (node for node in obs.nodes if node.closed):
         pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name), obs.now))
         is_faulty = node.name in faulty
@@ -138,8 +142,9 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
             closed_since(node),
             pods,
             is_faulty,
-            node.closed_for,
+            None if node.is_closed_for_repair else node.closed_for,
             obs.pool.returns.suspects(node.name),
+            for_repair=node.is_closed_for_repair or node.name in repaired,
         )
 
 

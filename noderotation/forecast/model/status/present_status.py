@@ -47,7 +47,7 @@ def present_status_of(
         return present
     obstacles = [
         *_stuck_drains(status, now),
-        *_standstills(status),
+        *_standstills(status, now),
         *_late_nodes(status, lives, now),
     ]
     step = present.step
@@ -116,7 +116,7 @@ def _stuck_drains(status: PoolStatusReport, now: datetime) -> Iterator[Obstacle]
         yield Obstacle(f"NodeClaim {name} is drained, but its instance does not stop.", step)
 
 
-def _standstills(status: PoolStatusReport) -> Iterator[Obstacle]:
+def _standstills(status: PoolStatusReport, now: datetime) -> Iterator[Obstacle]:
     if advice := _STANDSTILLS.get(status.reason):
         description = causes.as_sentence(causes.meaning(status.reason))
         yield Obstacle(description, NextStep(Action.UNBLOCK, advice))
@@ -130,6 +130,8 @@ def _standstills(status: PoolStatusReport) -> Iterator[Obstacle]:
         step = NextStep(Action.INVESTIGATE, text, command)
         yield Obstacle("New nodes drift within minutes of their creation (a drift loop).", step)
     failed = (e for e in status.failed if e.last.kind in _ROLLBACKS and not e.is_retrying)
+    # After a pin, the node whose successor has never joined needs no rotation.
+    failed = (e for e in failed if e.life.is_due(now) or e.life.trigger != "Due")
     if node := next((each for each in failed if not each.last.is_abort), None):
         name = node.life.claim.name
         text = "Fix that cause, and noderotation tries again by itself. For the Events:"

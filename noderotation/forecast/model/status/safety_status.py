@@ -6,8 +6,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
+from typing import Final
 
 from hooks.rotation.checks.may_move.hazards import queued_for
+from hooks.rotation.context import View
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
@@ -17,8 +19,9 @@ from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.policy.schedule import drift_deadline
 from hooks.rotation.reports.safety_events import drift_loop_event
-from hooks.rotation.state.halt import halt_of
+from hooks.rotation.state.halt import halt_of, name_workloads
 from hooks.rotation.upkeep.halt import is_still_broken
+from hooks.rotation.upkeep.repair.review import explain_broken_nodes
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Cause, SimulatedNode
@@ -32,7 +35,9 @@ from noderotation.forecast.model.plan.move_status import (
     pool_wait_of,
     returned_nodes_of,
 )
-from noderotation.forecast.wording import all_named
+from noderotation.forecast.wording import all_named, named
+
+_MAX_EXPLAINED: Final = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +76,7 @@ class SafetyStatus:
     broken_nodes: Sequence[str] = ()
     """The names of the NodeClaims that need a repair."""
     repairs: str = ""
-    """Sentences about those nodes."""
+    """Sentences about those nodes, and about the evictions of dead Pods."""
 
 
 def safety_status_of(
@@ -89,7 +94,7 @@ def safety_status_of(
         obs.pool.move_problem if policy.move_first else "",
         pool_wait_of(obs.pool, policy, obs.now),
         sorted(obs.pool.broken_nodes),
-        describe_repairs(obs.pool, obs.now),
+        _explain_repairs(View(obs, fleet), policy),
     )
 
 
@@ -124,6 +129,27 @@ def describe_repairs(pool: Pool, now: datetime) -> str:
         f"Pods fail on {all_named('NodeClaim', broken)}, whose image or template has since been changed."
         f" noderotation replaces broken nodes {when}."
     )
+
+
+def _explain_repairs(view: View, policy: Policy) -> str:
+    """Return sentences about the broken nodes and the evictions of dead Pods, each with its reason."""
+    sentences = [describe_repairs(view.pool, view.now)]
+    reasons = sorted(explain_broken_nodes(view, policy).items())
+    sentences += (f"NodeClaim {name}: {why}" for name, why in reasons[:_MAX_EXPLAINED])
+    helped = [each for each in view.pool.evictions if not each.in_vain]
+    if helped:
+        workloads = name_workloads(list({e.workload.identity: e.workload for e in helped}.values()))
+        nodes = named("NodeClaim", sorted(view.pool.suspect_nodes))
+        sentences.append(
+            f"noderotation has evicted Pods of {workloads}, because they had failed for recoveryTimeout on"
+            f" the Drifted {nodes}. Such a node stays closed to new Pods, and is rotated first."
+        )
+    if in_vain := [each.workload for each in view.pool.evictions if each.in_vain]:
+        sentences.append(
+            f"The eviction of dead Pods from a Drifted node has not helped {name_workloads(in_vain)},"
+            " because the replacement failed too or found no node. It is not repeated."
+        )
+    return " ".join(filter(None, sentences))
 
 
 def drift_loop_of(pool: Pool, policy: Policy, now: datetime) -> DriftLoop | None:

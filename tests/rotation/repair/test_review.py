@@ -1,4 +1,4 @@
-"""Tests the ``repair`` annotation: when a sync writes it, and which rules it lifts for which node."""
+"""Tests the record of nodes whose dead Pods a PDB keeps: when a sync writes it, and which rules it lifts."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from hooks.protocol.records import parse_record
 from hooks.rotation.checks.may_move.hazards import find_hazards, job_hazards
 from hooks.rotation.checks.may_start.start import claim_blocker, pool_blocker
 from hooks.rotation.context import View
-from hooks.rotation.model.decision import Decision, Step, Urgency
+from hooks.rotation.model.decision import Urgency
 from hooks.rotation.model.durations import HALF_A_DAY
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.pods import Budget, Pod
-from hooks.rotation.model.policy import InvalidPolicy, Policy, Safety, Window
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy, Safety
 from hooks.rotation.model.present import Action
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import DriftProbe, FailedRotations, VerificationRecord
+from hooks.rotation.model.records import DriftProbe
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.urgent import Repairs, UrgentRequest
 from hooks.rotation.policy.timetable import Timetable
@@ -32,28 +32,36 @@ from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import affected_workloads
 from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.upkeep.drift import review_drift_probe
-from hooks.rotation.upkeep.repair import (
+from hooks.rotation.upkeep.repair.review import (
     MAX_EXAMINED,
     current_repairs,
     review_repairs,
     store_repairs,
 )
-from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
-from tests.rotation.health.test_broken_nodes import BAD, DB, GOOD, HOUR, NEW, OLD, POOL, stopped
+from tests.rotation.health.objects import MINUTE, NOW, pod
+from tests.rotation.repair import objects
+from tests.rotation.repair.objects import (
+    BAD,
+    CLOSED_PDB,
+    GOOD,
+    HALT,
+    HOUR,
+    NEW,
+    NOW_OPEN,
+    OLD,
+    PLAIN,
+    POLICY,
+    POOL,
+    stopped,
+)
 from tests.support.lanes import with_lane
-from tests.support.observations import observed
 
-NIGHTS = Window("UTC", frozenset(range(7)), 60, 300)
-NOW_OPEN = Window("UTC", frozenset(range(7)), 19 * 60, 23 * 60)
-PLAIN = Policy("api", Selector(), (NIGHTS,), rotate_drifted=True, move_first=True)
-POLICY = replace(PLAIN, repairs_outside_windows=True)
 NONE, ONLY_NEW = frozenset[str](), frozenset({"new"})
 URGENT = Repairs(NOW, NOW + HALF_A_DAY, ONLY_NEW, ONLY_NEW)
 WAITING = replace(URGENT, claims=NONE)
 OVER = replace(WAITING, broken=NONE)
 DEAD = (stopped("db-0"),)
 MIXED = (*DEAD, pod("web-0", "new"))
-IDLE = Decision(Step.IDLE, Reason.OUTSIDE_WINDOW)
 
 
 def view_of(
@@ -63,10 +71,7 @@ def view_of(
     claims: Sequence[Claim] = (NEW, OLD),
     error: ReadError | None = None,
 ) -> View:
-    wanted = {each.controller_name: 1 for each in pods}
-    closed = Budget("db", "shop", app("db"))
-    reader = reader_of(*pods, wanted=wanted, error=error, pdbs=[closed], pools=[pool])
-    return View(observed(NOW, pool, filter(None, [policy]), claims), reader)
+    return objects.view_of(pods, pool, policy, claims, pdbs=[CLOSED_PDB], error=error)
 
 
 def with_repair(repair: Repairs | Malformed) -> Pool:
@@ -74,7 +79,7 @@ def with_repair(repair: Repairs | Malformed) -> Pool:
 
 
 def repair_changes(view: View) -> dict[str, str | None]:
-    return store_repairs(view, current_repairs(view))
+    return store_repairs(view, current_repairs(view, ""))
 
 
 def written(view: View) -> object:
@@ -95,7 +100,7 @@ def why_not(view: View, claim: Claim = NEW) -> Reason | None:
     [
         (DEAD, PLAIN, URGENT),
         (MIXED, POLICY, URGENT),
-        (MIXED, PLAIN, WAITING),
+        (MIXED, PLAIN, replace(WAITING, until=NOW)),
         (DEAD, replace(POLICY, rotate_drifted=False), None),
         (DEAD, replace(POLICY, dry_run=True), None),
         (MIXED[1:], POLICY, None),
@@ -118,12 +123,6 @@ def test_the_record_ends_with_its_time_or_the_policy() -> None:
     expired = replace(OVER, since=NOW - HALF_A_DAY, until=NOW)
     assert written(view_of((), with_repair(expired))) is None
     assert written(view_of(pool=with_repair(URGENT), policy=None)) is None
-
-
-def test_an_open_request_looks_at_nodes_that_drifted_long_ago() -> None:
-    late = replace(NEW, drifted_at=NOW - 5 * HOUR)
-    assert written(view_of(claims=(late,))) is None
-    assert written(view_of(pool=with_repair(OVER), claims=(late,))) == URGENT
 
 
 def test_the_record_outlasts_a_failed_read_and_an_invalid_policy() -> None:
@@ -159,12 +158,10 @@ def test_a_return_during_the_request_waits_for_its_end_even_if_the_pods_flap() -
     assert Timetable(POLICY, pool, NOW).next_attempt(NEW).until == URGENT.until
     assert written(view_of((), pool)) == OVER
     assert repair_changes(view_of((), replace(pool, repair=OVER))) == {}
-    assert review_repairs(view_of((), replace(pool, repair=OVER)), IDLE).events == ()
+    assert review_repairs(view_of((), replace(pool, repair=OVER))).events == ()
 
 
-def test_nothing_is_read_long_after_the_drift_or_twice_in_a_minute() -> None:
-    late = replace(NEW, drifted_at=NOW - 76 * MINUTE)
-    assert written(view_of((stopped("db-0", 2 * HOUR),), claims=(late,))) is None
+def test_no_node_is_read_twice_in_a_minute() -> None:
     first = view_of(MIXED[1:])
     assert written(first) is None
     second = View(replace(first.obs, examined=first.examined), view_of().reader)
@@ -173,17 +170,17 @@ def test_nothing_is_read_long_after_the_drift_or_twice_in_a_minute() -> None:
 
 def test_a_large_nodepool_is_examined_a_share_at_a_time() -> None:
     claims = [replace(NEW, name=f"n{n}", uid=f"n{n}", node_name=f"n{n}") for n in range(90)]
+    dead = [stopped(f"db-{n}", node=f"n{n}") for n in range(90)]
     seen: set[str] = set()
     for minute in range(5):
-        view = view_of((), claims=claims)
-        view = View(replace(view.obs, now=NOW + minute * MINUTE), view.reader)
-        repair_changes(view)
-        assert len(view.examined) <= MAX_EXAMINED
-        seen.update(view.examined)
+        view = view_of(dead, claims=claims)
+        record = current_repairs(
+            View(replace(view.obs, now=NOW + minute * MINUTE), view.reader), ""
+        )
+        assert record is not None
+        assert len(record.broken) <= MAX_EXAMINED
+        seen.update(record.broken)
     assert len(seen) == len(claims)
-
-
-HALT = FailedRotations(1, NOW, VerificationRecord("gone", NEW.created, (DB,), GOOD, BAD, "new"))
 
 
 def test_a_faulty_node_that_is_current_shows_that_nothing_is_corrected() -> None:
@@ -259,7 +256,7 @@ def test_a_job_delays_only_a_repair_that_can_wait(pool: Pool, awaited: list[str]
 @pytest.mark.parametrize(("stored", "words"), [(URGENT, "now,"), (WAITING, "next maintenance")])
 def test_a_stored_repair_is_reported(stored: Repairs, words: str) -> None:
     (event,) = review_repairs(
-        view_of(MIXED, with_repair(stored), POLICY if stored.claims else PLAIN), IDLE
+        view_of(MIXED, with_repair(stored), POLICY if stored.claims else PLAIN)
     ).events
     assert event.reason == names.REPAIR_PLANNED
     assert words in event.note

@@ -1,0 +1,42 @@
+"""Confirms from the API server's current objects that a repair may evict a Pod.
+
+Metacontroller's request can be stale, repeated or forged. A Pod is therefore evicted only if the NodePool
+records the decision, which only a hook response that Metacontroller has applied can put there.
+"""
+
+from __future__ import annotations
+
+from hooks.rotation.health.controllers import belongs_to
+from hooks.rotation.health.dead_pods import is_dead
+from hooks.rotation.health.verdict import Terms
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.writes import EvictDeadPod
+from hooks.rotation.move.movable import may_be_evicted
+from hooks.rotation.state.evictions import repairable_claims
+
+
+def may_evict_dead_pod(reader: Reader, write: EvictDeadPod, pod: Pod | None) -> bool:
+    """Return whether ``pod``, as it is now, is still dead on a Drifted node, and its eviction is decided."""
+    if pod is None or pod.uid != write.uid or pod.ready:
+        return False
+    if not may_be_evicted(pod, write.now) or not is_dead(pod, write.now, Terms(write.timeout)):
+        return False
+    pool = reader.pool(write.pool)
+    if pool is None or not _is_decided(pool, write, pod):
+        return False
+    claim = reader.claim(write.claim)
+    if claim is None or claim.node_name != pod.node_name:
+        return False
+    return bool(repairable_claims(pool, (claim,)))
+
+
+def _is_decided(pool: Pool, write: EvictDeadPod, pod: Pod) -> bool:
+    if pool.deleting or pool.pause_reason(write.now) is not None:
+        return False
+    # Any other record comes from a sync that has seen the Pods later, and may have chosen another one.
+    if pool.evictions != write.evictions:
+        return False
+    decided = (e for e in pool.evictions if e.claim == write.claim and e.is_open(write.now))
+    return any(belongs_to(pod, each.workload) for each in decided)

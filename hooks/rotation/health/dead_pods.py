@@ -1,0 +1,47 @@
+"""Finds the Pods of a node that have failed for ``recoveryTimeout``, and might work on another node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime
+
+from hooks.rotation.health.controllers import belongs_to, read_pods, workload_of
+from hooks.rotation.health.verdict import RECENT, Terms, failing_since, judge
+from hooks.rotation.model.durations import ALWAYS, add_clamped
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import ListTooLongError, Reader
+from hooks.rotation.model.records import Workload
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.successor.pod_requests import is_disrupted
+
+
+def is_dead(pod: Pod, now: datetime, terms: Terms) -> bool:
+    """Return whether a long-running Pod has had its time, and shows no fault of its own.
+
+    A Pod in a crash loop is dead even while it is Ready.
+    """
+    workload = workload_of(pod)
+    if workload is None or workload.finite or pod.deleting or not is_disrupted(pod):
+        return False
+    verdict = judge(pod, now, terms)
+    if not verdict.is_failing or verdict.cause is Cause.WORKLOAD or _may_be_recovering(pod):
+        return False
+    return now >= max(verdict.deadline, add_clamped(failing_since(verdict), terms.timeout))
+
+
+def _may_be_recovering(pod: Pod) -> bool:
+    """Return whether the Pod has crashed after a long run, and may be replaying a log."""
+    crash = pod.last_crash
+    if crash is None or crash.ran < RECENT:
+        return False
+    # An old crash says nothing about a failure that has begun much later.
+    return crash.restarted is None or (pod.last_change or ALWAYS) - crash.restarted < RECENT
+
+
+def read_siblings(reader: Reader, workload: Workload, sample: Iterable[str]) -> Sequence[Pod]:
+    """Return the workload's Pods. If it is very large, those on the ``sample`` of Nodes stand for all."""
+    try:
+        return read_pods(reader, workload)
+    except ListTooLongError:
+        pods = (pod for node in sample for pod in reader.pods_on(node))
+        return [pod for pod in pods if belongs_to(pod, workload) and not pod.deleting]

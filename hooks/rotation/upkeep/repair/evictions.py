@@ -1,0 +1,105 @@
+"""Keeps the record of the evictions of dead Pods, and finds out what each has shown."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import timedelta
+from typing import Final
+
+from hooks.rotation.checks.may_start.closing import can_spare_node
+from hooks.rotation.context import Governed, View
+from hooks.rotation.health.sampling import share_of
+from hooks.rotation.health.verdict import MAX_STARTUP
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.reader import Reader, ReadError
+from hooks.rotation.model.urgent import Eviction
+from hooks.rotation.model.verdicts import Verdict
+from hooks.rotation.state.evictions import is_evicting
+from hooks.rotation.upkeep.repair.diagnosis import Examiner
+
+_MAX_JUDGED: Final = 10
+"""How many evictions one sync judges."""
+_TIME_TO_JUDGE: Final = MAX_STARTUP + timedelta(hours=1)
+"""After this time, even a slow replacement has shown whether it works, and its workload is no longer read."""
+_MAX_OF_EACH_KIND: Final = 100
+"""How many Nodes and how many workloads the record keeps, so that the annotation stays small."""
+
+
+def judged(
+    view: View, governed: Governed, reader: Reader, examiner: Examiner, turn: int
+) -> list[Eviction]:
+    """Return the stored evictions, with what a few of them have shown."""
+    stored = view.pool.evictions
+    # The replacements have yet to find their nodes.
+    if is_evicting(view.obs):
+        return list(stored)
+    outcomes: dict[Eviction, Eviction | None] = {}
+    with suppress(ReadError):
+        for eviction in share_of([e for e in stored if not e.in_vain], _MAX_JUDGED, turn):
+            outcomes[eviction] = _outcome(view, governed, reader, examiner, eviction)
+    return list(filter(None, (outcomes.get(each, each) for each in stored)))
+
+
+def _outcome(
+    view: View, governed: Governed, reader: Reader, examiner: Examiner, eviction: Eviction
+) -> Eviction | None:
+    """Return the eviction as it should be stored, or None if nothing needs to be remembered."""
+    claim = view.claim_named(eviction.claim)
+    origin = None if claim is None else claim.node_name
+    if view.now - eviction.at < _TIME_TO_JUDGE:
+        siblings = examiner.siblings_of(eviction.workload)
+        replacements = [each for each in siblings if each.pod.is_newer(eviction.at)]
+        # The Pod has recovered in time, or its eviction was refused.
+        if not replacements and any(each.pod.node_name == origin for each in siblings):
+            return None
+        if _has_not_helped(view, examiner, replacements, origin):
+            return replace(eviction, in_vain=True)
+    # Other Pods must not stay Pending because of a closed Node.
+    if claim is not None and not can_spare_node(governed.candidate(reader, claim, Mode.SURGE)):
+        return None
+    return eviction
+
+
+def _has_not_helped(
+    view: View, examiner: Examiner, replacements: Sequence[Verdict], origin: str | None
+) -> bool:
+    """Return whether a replacement has found no node, or has failed where it should have worked."""
+    # An autoscaler may have added a Pod a moment ago, for which a node is about to be launched.
+    is_launching = any(not claim.ready and not claim.deleting for claim in view.obs.claims)
+    unscheduled = (each for each in replacements if not each.pod.node_name)
+    if not is_launching and any(
+        view.now - each.since > timedelta(minutes=1) for each in unscheduled
+    ):
+        return True
+    # A replacement on another Drifted node shows nothing, and is evicted in its turn.
+    telling = [
+        each
+        for each in replacements
+        if each.pod.node_name == origin or examiner.is_current(each.pod.node_name)
+    ]
+    if any(each.is_healthy for each in telling):
+        return False
+    return any(each.deadline <= view.now for each in telling)
+
+
+def worth_keeping(view: View, evictions: Iterable[Eviction]) -> tuple[Eviction, ...]:
+    """Return the latest evictions of each Node and of each workload, while they can still matter."""
+    drifted = {
+        c.name: c.drifted_at or view.now for c in view.obs.claims if c.drifted and not c.deleting
+    }
+    first_drift = min(drifted.values(), default=None)
+    kept = []
+    for each in sorted(evictions, key=lambda e: (e.at, e.claim, e.workload.identity)):
+        # The node may be deleted as soon as it is empty, long before the eviction has shown anything.
+        is_recent = abs(view.now - each.at) < _TIME_TO_JUDGE
+        has_peers = first_drift is not None and first_drift <= each.at
+        if each.claim in drifted or is_recent or (each.in_vain and has_peers):
+            kept.append(each)
+    by_node = {each.claim: each for each in kept if not each.in_vain}
+    by_workload = {each.workload.identity: each for each in kept}
+    latest = {each for each in kept if each.at == kept[-1].at}
+    for group in (by_node, by_workload):
+        latest.update(sorted(group.values(), key=lambda each: each.at)[-_MAX_OF_EACH_KIND:])
+    return tuple(each for each in dict.fromkeys(kept) if each in latest)
