@@ -1,7 +1,8 @@
 """A new image for a NodePool of 200 nodes with one Deployment on every node, beside tuned Karpenter.
 
 noderotation needs two nights, so its hook server runs against the embedded cluster and that cluster's clock.
-Tuned Karpenter needs a part of one window, and is the real program on a real control plane.
+Tuned Karpenter needs a part of one window, and is the real program on a real control plane. In a second run,
+all Pods of that Deployment die by day, and a pin lets noderotation repair it.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import pytest
 from benchmarks.fleet.arms import TEMPLATE_CHANGE
 from benchmarks.scale.crowd import ENVIRONMENT
 from benchmarks.scale.stage import LargeStage
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.queries import is_ready, label
@@ -22,11 +24,13 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.programs import programs
 from tests.scenarios.embedded_stage import EmbeddedStage
-from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
+from tests.scenarios.faults import fail_pod
+from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import ALWAYS_OPEN, policy
 from tests.scenarios.recommended import default_disruption
 from tests.scenarios.stage import Api, Object
 from tests.scenarios.wide import budget_of, fewest_ready, most_moves_at_once
+from tests.scenarios.world import World
 from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.waiting import wait_until
 from tests.twin.playing import PACE
@@ -60,6 +64,7 @@ class Figures(NamedTuple):
     slowest_sync: float = 0
     megabytes_of_memory: float = 0
     megabytes_read_per_rotation: float = 0
+    node_writes: int = 0
 
 
 def _workloads() -> Iterator[Object]:
@@ -144,8 +149,28 @@ def _replace_all(stage: EmbeddedStage) -> Figures:
     return _figures(stage.changes, begun, took)
 
 
-@pytest.fixture(scope="module")
-def ours() -> Figures:
+def _repair_all(stage: EmbeddedStage) -> Figures:
+    """After the window, all Pods of the wide Deployment hang, and the user pins an earlier image."""
+    api, name = stage.api, f"{POOL}-wide"
+    allow = {"spec": {"unhealthyPodEvictionPolicy": "AlwaysAllow"}}
+    api.patch("PodDisruptionBudget", name, allow, NAMESPACE)
+    stage.pause(7 * 3600)
+    for node in api.find("Node"):
+        api.patch("Node", name_of(node), {"metadata": {"annotations": {READY_AFTER: "never"}}})
+    for pod in api.find("Pod", labelSelector=f"app={name}"):
+        fail_pod(World(stage, POOL), name_of(pod), since=stage.now())
+    stage.pause(1800)
+    begun, pinned = stage.changes[-1].revision, stage.now()
+    api.patch("KWOKNodeClass", POOL, {"spec": {"image": "earlier"}})
+    while not _all_are_ready(api, PODS):
+        assert stage.now() - pinned < timedelta(hours=3)
+        stage.pause(30)
+    took = stage.now() - pinned
+    stage.pause(900)
+    return _figures(stage.changes, begun, took)
+
+
+def _measured(run: Callable[[EmbeddedStage], Figures]) -> Figures:
     with LargeStage(POOL, pace=PACE) as stage:
         machines = node_class(POOL)
         machines["spec"]["image"] = "first"
@@ -157,20 +182,23 @@ def ours() -> Figures:
         spec = RECOMMENDED_SPEC | selector | {"maintenanceWindows": [WINDOW]}
         stage.api.apply_objects(rules | {"spec": spec})
         stage.pause(60)
-        stage.api_server.sent.clear()
-        figures = _replace_all(stage)._replace(
+        server = stage.api_server
+        server.sent.clear()
+        figures = run(stage)._replace(
             most_at_once=most_moves_at_once(stage.changes, POOL),
             slowest_sync=round(max(stage.syncs).wall, 2),
             megabytes_of_memory=round(stage.peak_megabytes()),
-            megabytes_read_per_rotation=round(stage.api_server.sent.total() / NODES / 1e6, 1),
+            megabytes_read_per_rotation=round(server.sent.total() / NODES / 1e6, 1),
+            node_writes=sum((e.verb, e.resource) == ("patch", "nodes") for e in server.calls),
         )
-        largest = (
-            f"{call} {n / NODES / 1e6:.1f}" for call, n in stage.api_server.sent.most_common(3)
-        )
-        print(
-            f"\nnoderotation: {figures}, {len(stage.syncs)} syncs, most read: {', '.join(largest)}"
-        )
+        largest = (f"{call} {n / NODES / 1e6:.1f}" for call, n in server.sent.most_common(3))
+        print(f"\n{figures}, {len(stage.syncs)} syncs, most read: {', '.join(largest)}")
     return figures
+
+
+@pytest.fixture(scope="module")
+def ours() -> Figures:
+    return _measured(_replace_all)
 
 
 def test_all_nodes_have_the_new_image_when_the_second_window_ends(ours: Figures) -> None:
@@ -180,6 +208,13 @@ def test_all_nodes_have_the_new_image_when_the_second_window_ends(ours: Figures)
 def test_the_hook_server_stays_quick_and_small(ours: Figures) -> None:
     assert ours.slowest_sync <= LONGEST_SYNC
     assert ours.megabytes_of_memory <= MOST_MEGABYTES
+
+
+def test_a_repair_of_all_nodes_moves_only_dead_pods_and_stays_quick_and_small() -> None:
+    repair = _measured(_repair_all)
+    assert (repair.evictions, repair.most_at_once) == (2 * NODES, 0)
+    assert repair.slowest_sync <= LONGEST_SYNC
+    assert repair.megabytes_of_memory <= MOST_MEGABYTES
 
 
 def test_we_launch_and_evict_hardly_more_than_karpenter(ours: Figures, karpenters: Figures) -> None:

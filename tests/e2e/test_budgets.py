@@ -16,7 +16,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
-from hooks.rotation.model.disruption import BudgetPurpose, Disruption
+from hooks.rotation.model.disruption import Disruption
 from tests.e2e.api import Object
 from tests.e2e.bad_night import KARPENTER_ACTS_WITHIN
 from tests.e2e.control_plane import ControlPlane
@@ -39,10 +39,10 @@ def window(hours_ahead: int) -> Object:
     return ALWAYS_OPEN | {"start": f"{start:%H}:00", "end": f"{start:%H}:30"}
 
 
-def govern(plane: ControlPlane, hours_ahead: int = 6) -> None:
+def govern(plane: ControlPlane) -> None:
     settings = {
         "nodePoolSelector": {"matchLabels": GROUP},
-        "maintenanceWindows": [window(hours_ahead)],
+        "maintenanceWindows": [window(hours_ahead=6)],
         "strategy": "MoveFirst",
         "rotateDrifted": True,
         "manageBudgets": True,
@@ -83,7 +83,7 @@ class NodePool:
     def disruption(self) -> Disruption:
         return parse_disruption(self.stored())
 
-    def await_budgets(self, count: int = 2) -> None:
+    def await_budgets(self, count: int = 1) -> None:
         wait_until(
             f"{self.name} has {count} budgets",
             lambda: len(self.disruption().own) == count,
@@ -113,18 +113,11 @@ def test_a_new_nodepool_is_protected_and_our_patches_drift_no_node(plane: Contro
 
     wait_until("a node is Ready", lambda: "Ready" in conditions(), A_MINUTE)
     (original,) = (claim["metadata"]["name"] for claim in pool.claims())
-    before = pool.disruption().own_for(BudgetPurpose.WINDOWS)
-    govern(plane, hours_ahead=9)
-    wait_until(
-        "the pause follows",
-        lambda: pool.disruption().own_for(BudgetPurpose.WINDOWS) != before,
-        A_MINUTE,
-    )
-    assert len(pool.disruption().budgets) == 3
+    assert len(pool.disruption().budgets) == 2
     assert run_command(plane, "pause", pool.name, "--for=1h").status == 0
-    pool.await_budgets(3)
-    assert run_command(plane, "pause", pool.name, "--cancel").status == 0
     pool.await_budgets(2)
+    assert run_command(plane, "pause", pool.name, "--cancel").status == 0
+    pool.await_budgets(1)
     assert (pool.gap(), "Drifted" in conditions()) == ("", False)
 
     plane.api.patch(
@@ -266,7 +259,7 @@ def test_our_patches_and_metacontrollers_updates_lose_nothing(plane: ControlPlan
                 names.ROTATE_NOW: json.dumps(request),
             }
             plane.api.patch("NodePool", pool.name, {"metadata": {"annotations": annotations}})
-            wait_until("both have landed", partial(is_settled, 2 + is_paused), A_MINUTE, every=0.02)
+            wait_until("both have landed", partial(is_settled, 1 + is_paused), A_MINUTE, every=0.02)
         counted.result()
     annotations = pool.stored()["metadata"]["annotations"]
     assert all(f"n{number}" in annotations for number in range(rounds * 4))

@@ -16,7 +16,6 @@ import pytest
 
 from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import parse_nodepool
-from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.model.disruption import Disruption
 from noderotation.simulator.verdict.lifecycle import all_replaced
 from noderotation.simulator.verdict.queries import anchors, has_condition
@@ -60,8 +59,9 @@ def test_rotations_continue_and_a_halt_stays(
     plane: ControlPlane, installation: Installation, history: Recorder
 ) -> None:
     installation.allow_evictions()
+    installation.allow_patches()
     with HookServer(plane, installation) as server, visibly_running(plane):
-        static = _apply_suggestion_of_release(plane, installation)
+        _apply_suggestion_of_release(plane, installation)
         stages = [
             RealStage(name, plane, history, server, crowded=True)
             for name in ("halted", "draining", "surging")
@@ -81,7 +81,6 @@ def test_rotations_continue_and_a_halt_stays(
             history.expect_a_gap()
             plane.api.apply_objects(*installation.manifests())
             server.start()
-            assert _disruption(plane).budgets == static, "the upgrade alone changes no budget"
 
             draining.world.require_available(draining.world.size - 1)
             surging.world.register_after("0s")
@@ -99,7 +98,7 @@ def test_rotations_continue_and_a_halt_stays(
             first, repaired, last = (one.claim for one in halted.rotations())
             assert (repaired, sorted([first, last])) == (broken, halted.originals)
 
-        _hand_over_the_budgets(plane, installation, history)
+        _assert_only_the_weekly_pause_is_gone(plane, history)
 
 
 def _disruption(plane: ControlPlane) -> Disruption:
@@ -121,42 +120,33 @@ def _suggest(plane: ControlPlane, installation: Installation) -> str:
     return done.stdout
 
 
-def _apply_suggestion_of_release(
-    plane: ControlPlane, installation: Installation
-) -> tuple[object, ...]:
-    """Create a NodePool with a Drifted node, and return the budgets that the previous release gave it."""
+def _purposes(plane: ControlPlane) -> list[str]:
+    return [each.purpose for each in _disruption(plane).own]
+
+
+def _apply_suggestion_of_release(plane: ControlPlane, installation: Installation) -> None:
+    """Create a NodePool with a Drifted node, whose budgets the previous release keeps."""
     pool = node_pool(SUGGESTED, Shape(lifetime="720h"))
     del pool["spec"]["disruption"]
     plane.api.apply_objects(node_class(SUGGESTED), pool, lodgers(SUGGESTED, "web", "1"))
     World(plane.api, SUGGESTED).await_lodgers("web")
     _suggest(plane, installation)
-    budgets = _disruption(plane).budgets
-    assert (len(budgets), DRIFT_BUDGET in budgets) == (3, True)
+    assert _purposes(plane) == ["drift", "windows"]
     plane.api.patch(
         "NodePool", SUGGESTED, {"spec": {"template": {"metadata": {"labels": {"a": "b"}}}}}
     )
-    return budgets
 
 
-def _hand_over_the_budgets(
-    plane: ControlPlane, installation: Installation, history: Recorder
-) -> None:
+def _assert_only_the_weekly_pause_is_gone(plane: ControlPlane, history: Recorder) -> None:
     world = World(plane.api, SUGGESTED)
-    original = world.claims()
-    assert has_condition(world.claim(*original), "Drifted")
-    installation.allow_patches()
-    since = len(history.changes)
-    _suggest(plane, installation)
-    after = _disruption(plane)
-    assert after.of_user == ({"nodes": "10%"},)
-    assert [each.purpose for each in after.own] == ["drift", "windows"]
+    (claim,) = world.claims()
+    assert has_condition(world.claim(claim), "Drifted")
+    assert _disruption(plane).of_user == ({"nodes": "10%"},)
+    assert _purposes(plane) == ["drift"]
     history.catch_up("NodePool", fields=f"metadata.name={SUGGESTED}")
-    versions = [
-        e.object for e in history.changes[since:] if e.kind == "NodePool" and e.name == SUGGESTED
-    ]
-    assert len(versions) >= 2
-    assert all(parse_nodepool(each).drift_is_held for each in versions), "drift was never unblocked"
-    assert world.claims() == original
+    versions = (e.object for e in history.changes if e.kind == "NodePool" and e.name == SUGGESTED)
+    held = [parse_nodepool(each).drift_is_held for each in versions]
+    assert all(held[held.index(True) :]), "drift was never unblocked"
 
 
 def _halt(stage: RealStage) -> RotationDriver:

@@ -6,8 +6,9 @@ import json
 from functools import partial
 
 from hooks import names
-from noderotation.simulator.cluster.objects import annotations_of, name_of
+from noderotation.simulator.cluster.objects import annotations_of, name_of, uid_of
 from noderotation.simulator.verdict.queries import anchors, has_condition, is_leaving, is_ready
+from tests.scenarios import dead_pods
 from tests.scenarios.apps import Apps, begin_apps
 from tests.scenarios.faults import PROBED_POD, annotate_new_nodes, fail_pod, set_image
 from tests.scenarios.manifests import Shape, node_class, node_pool
@@ -45,7 +46,7 @@ def soak_halt_and_roll_back(stage: Stage) -> None:
     closed = {"spec": {"maintenanceWindows": [closed_window(stage.now())]}}
     stage.api.patch("RotationPolicy", world.name, closed)
     node = name_of(world.node_of(weak))
-    # A third Pod stays Ready there, so the repair would wait for a window.
+    # A third Pod stays Ready there, and the policy allows no repair by day.
     on_node = sorted(name_of(pod) for pod in world.pods() if pod["spec"]["nodeName"] == node)
     for name in on_node[1:]:
         fail_pod(world, name)
@@ -92,17 +93,13 @@ def pin_and_repair(stage: Stage) -> None:
     stage.pause(35)
     assert not anchors(world.pool()), "A failure without a change has opened a window."
 
+    healthy = {uid_of(pod) for pod in world.pods() if is_ready(pod)}
     annotate_new_nodes(world, {_RELEASE: "good"})
-    for count in range(1, _REPLICAS + 1):
-        stage.wait_until("a node is repaired", partial(_are_gone, world, weak, count))
-    stage.wait_until("the repair is over", partial(has_replaced, weak))
     stage.wait_until(
-        "its record names no node",
-        lambda: '"broken":[]' in annotations_of(world.pool())[names.REPAIR],
+        "all Pods are Ready", lambda: sum(map(is_ready, world.pods())) == 3 * _REPLICAS, 240
     )
-    stage.wait_until(
-        "all Pods are Ready", lambda: sum(map(is_ready, world.pods())) == 3 * _REPLICAS
-    )
+    assert healthy < set(map(uid_of, world.pods()))
+    assert weak < set(world.claims())
 
 
 def _are_gone(world: Apps, claims: set[str], count: int) -> bool:
@@ -164,4 +161,5 @@ SCENARIOS = {
     "rollback": soak_halt_and_roll_back,
     "repair": pin_and_repair,
     "request": request_meets_a_bad_image,
+    **dead_pods.SCENARIOS,
 }
