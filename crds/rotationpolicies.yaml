@@ -299,8 +299,8 @@ spec:
                 manageBudgets:
                   description: >-
                     If true, noderotation adds disruption budgets to each NodePool and keeps them up to date.
-                    They block Karpenter's drift if rotateDrifted is true, and pause its consolidation around
-                    the windows, during a pause, and during rotations outside the windows. Your own budgets
+                    They block Karpenter's drift if rotateDrifted is true, and pause its consolidation during
+                    a pause, and during rotations and repairs and for an hour after them. Your own budgets
                     stay. The drift block ends a week after noderotation has stopped running. This field needs
                     the ClusterRole noderotation-hooks-manage-budgets. The default is false.
                   type: boolean

@@ -213,8 +213,8 @@ def test_what_counts_is_what_was_announced(name: str) -> None:
 
 
 def _is_only_told(write: Json) -> bool:
-    # The Warning about a forced drain precedes the delete, so that a crash cannot lose the Warning.
-    told = "event" in write and write["reason"] not in AMONG_WRITES
+    # The Warning about a forced drain or a dead Pod precedes the act, so that a crash cannot lose it.
+    told = "event" in write and write["reason"] not in {*AMONG_WRITES, names.DEAD_POD_EVICTED}
     return told and " despite a risk to its Pods, " not in write["note"]
 
 

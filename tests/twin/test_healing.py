@@ -12,9 +12,11 @@ from functools import partial
 
 import pytest
 
+from hooks.rotation.checks.may_write import dead_pods
+from hooks.rotation.upkeep.repair import diagnosis
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
 from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
-from noderotation.simulator.cluster.objects import labels_of, name_of, namespace_of
+from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
 from tests.scenarios.stage import Object
 from tests.twin import catalogue, incidents, moving, moving_incidents
 from tests.twin.apps import SMALL, App, image_of
@@ -217,6 +219,80 @@ def test_the_pin_heals_within_an_hour_of_stock_karpenter(cluster: Cluster) -> No
     assert ours.commands == []
 
 
+def needs_a_quorum(app: App) -> None:
+    """Three members, which are Ready only while two of them are on nodes that work."""
+
+    def follow(_: Object) -> None:
+        pods = [pod for pod in app.pods() if node_of(pod)]
+        able = [pod for pod in pods if not moving_incidents.is_on_a_bad_node(app, pod)]
+        for pod in pods:
+            hangs = annotations_of(pod).get(READY_AFTER) == "never"
+            if len(able) >= 2 and pod in able and hangs:
+                app.annotate(pod, READY_AFTER, None)
+            elif len(able) < 2 and not hangs:
+                app.hang(pod)
+
+    app.deploy(3, app.template("2500m"), "StatefulSet")
+    app.after(MONDAY + FAILS + MINUTE - app.now(), lambda: app.watch("Pod", "MODIFIED", follow))
+
+
+def interrupt_the_bad_nodes(app: App) -> None:
+    for node in app.api.find("Node"):
+        if node["spec"]["providerID"] in incidents.machines_with_image(app, BAD):
+            app.api.delete("Node", name_of(node))
+
+
+def after_a_bad_scale_up(*arrivals: Arrival) -> Cluster:
+    return moving_cluster(*shops(2), bad_image(DAWN), *arrivals, until=arrivals[-1].after + HOUR)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "cluster",
+    [
+        pytest.param(
+            after_a_bad_scale_up(image(SCALE_UP + 6 * MINUTE, "fixed")),
+            id="a newer image, minutes after the launch",
+        ),
+        pytest.param(
+            after_a_bad_scale_up(
+                Arrival("spot", interrupt_the_bad_nodes, PINNED - 5 * MINUTE),
+                image(PINNED, "fixed"),
+            ),
+            id="the faulty nodes are minutes old",
+        ),
+        pytest.param(
+            after_a_bad_scale_up(
+                bad_image(PINNED, Symptom.NEVER_JOINS, image="worse"), image(PINNED + HOUR)
+            ),
+            id="a second bad image before the pin",
+        ),
+        pytest.param(
+            replace(
+                after_the_rollout(named("raft", needs_a_quorum), late_fault(FAILS), PIN),
+                duration=FAILS + HOUR,
+            ),
+            id="a quorum",
+        ),
+    ],
+)
+def test_an_untidy_correction_heals_within_an_hour(cluster: Cluster) -> None:
+    run = play(cluster)
+    assert unready_pods(run, cluster.duration) == []
+    assert evicted_apps(run)
+
+
+@pytest.mark.slow
+def test_a_scout_that_is_the_client_of_another_dead_pod_is_not_the_last_one() -> None:
+    api = named("api", catalogue.single, 13 * HOUR, cpu="1200m")
+    coupling = named("coupling", clients_of_the_database, FAILS - MINUTE, names=["api"])
+    backend = named(DATABASE, catalogue.single, cpu="1200m")
+    recalled = image(FAILS - MINUTE)
+    run = play(after_the_rollout(api, backend, coupling, recalled, late_fault(FAILS)))
+    assert evicted_apps(run) == ["api", DATABASE]
+    assert unready_pods(run, FAILS + 90 * MINUTE) == []
+
+
 # --- Failures that no image has caused. ---
 
 GOOD_IMAGE = DAY + 10 * HOUR
@@ -239,7 +315,9 @@ def dependency(after: timedelta, lasts: timedelta = 2 * HOUR) -> Arrival:
         pytest.param(
             [*CLIENTS, dependency(GOOD_IMAGE - 10 * MINUTE)], 4, id="a dependency, before"
         ),
-        pytest.param([*CLIENTS, dependency(GOOD_IMAGE + 10 * MINUTE)], 1, id="a dependency, after"),
+        pytest.param(
+            [*CLIENTS, dependency(GOOD_IMAGE + 10 * MINUTE, HOUR)], 1, id="a dependency, after"
+        ),
         pytest.param(
             [Arrival("dev", partial(moving.orphaned, after=6 * HOUR, replicas=2))],
             1,
@@ -266,6 +344,24 @@ def test_a_node_reopens_if_the_workload_fails_elsewhere_too() -> None:
     assert closed_nodes(run, GOOD_IMAGE + 20 * MINUTE) == []
     assert evicted_apps(run) == ["dev"]
     assert "has not helped Deployment dev/dev" in status.text
+
+
+@pytest.mark.slow
+def test_a_node_reopens_for_a_pod_that_must_run_there() -> None:
+    def follower(app: App) -> None:
+        term = {
+            "labelSelector": {"matchLabels": {"app": DATABASE}},
+            "topologyKey": "kubernetes.io/hostname",
+            "namespaceSelector": {},
+        }
+        affinity = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+        app.deploy(1, app.template("100m", affinity=affinity))
+
+    restart = named("restart", replace_pods, GOOD_IMAGE + HOUR, apps=["follower"])
+    apps = (database(), named("dev", moving.hangs_at_night), named("follower", follower, 15 * HOUR))
+    run = play(packed(*apps, image(GOOD_IMAGE, "new"), restart, until=GOOD_IMAGE + 3 * HOUR))
+    assert evicted_apps(run) == ["dev"]
+    assert time_down(run, "follower") < 30 * MINUTE
 
 
 @pytest.mark.slow
@@ -378,6 +474,18 @@ def test_a_release_that_follows_the_pin_does_not_delay_the_recovery(lag: timedel
 
 
 @pytest.mark.slow
+def test_a_release_that_a_bad_node_has_stalled_does_not_keep_its_app_down() -> None:
+    def release(app: App) -> None:
+        app.other("two").change("Deployment", template=app.new_version())
+
+    two = named("two", lambda it: it.deploy(2, it.template(SMALL)))
+    attempt = Arrival("release", release, FAILS + 10 * MINUTE)
+    run = play(after_the_rollout(two, late_fault(FAILS), attempt, PIN))
+    assert time_down(run, "two") < 33 * MINUTE
+    assert unready_pods(run, FAILS + HOUR) == []
+
+
+@pytest.mark.slow
 def test_a_dead_pod_that_has_nowhere_to_go_is_evicted_once() -> None:
     def limit(app: App) -> None:
         app.api.patch("NodePool", POOL, {"spec": {"limits": {"cpu": "1"}}})
@@ -403,3 +511,29 @@ def test_nodes_that_are_drifted_from_their_launch_cause_no_series_of_evictions()
     arrivals = (*DATABASES[:1], sick, Arrival("loop", drift_every_node, GOOD_IMAGE))
     run = play(recommended(*arrivals, until=GOOD_IMAGE + 8 * HOUR))
     assert 1 <= len(evicted_apps(run)) <= 2
+
+
+# --- What the twin measures and checks. ---
+
+
+def test_an_app_that_is_short_but_never_down_lacks_pod_hours() -> None:
+    hangs = named("hang", hang_most, 20 * HOUR, name="six")
+    run = play(recommended(SIX, hangs, until=22 * HOUR), Setup.ALONE)
+    assert time_down(run, "six") == timedelta(0)
+    assert missing_pod_hours(run)["six"] == pytest.approx(5 * 2, abs=0.1)
+
+
+@pytest.mark.slow
+def test_the_verdict_notices_the_eviction_of_a_pod_that_is_not_dead(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for module in (diagnosis, dead_pods):
+        monkeypatch.setattr(
+            module, "is_dead", lambda pod, now, _: not pod.ready and not pod.is_newer(now - MINUTE)
+        )
+    restart = named("restart", replace_pods, GOOD_IMAGE + HOUR, apps=["slow"])
+    arrivals = (DATABASES[0], named("slow", catalogue.slow, replicas=1, cpu=SMALL), restart)
+    run = play(
+        recommended(*arrivals, image(GOOD_IMAGE, "new"), until=GOOD_IMAGE + 2 * HOUR), exact=True
+    )
+    assert any(each.startswith("dead: ") for each in breaches(run, run))

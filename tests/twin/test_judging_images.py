@@ -285,16 +285,17 @@ def test_a_changed_security_group_soaks_on_one_node_first() -> None:
 
 
 @pytest.mark.slow
-def test_nodes_that_die_seven_minutes_after_the_canary_cost_one_node() -> None:
+@pytest.mark.parametrize("after", [7 * MINUTE, 11 * MINUTE], ids=["in the cooldown", "after it"])
+def test_nodes_that_die_soon_after_the_canary_cost_one_node(after: timedelta) -> None:
     def let_new_nodes_die(app: App) -> None:
         def doom(node: Object) -> None:
-            app.after(12 * MINUTE, partial(kill_node, app, name_of(node)))
+            app.after(5.5 * MINUTE + after, partial(kill_node, app, name_of(node)))
 
         moving_incidents.set_images(app, "dying", is_bad=True)
         app.watch("Node", "ADDED", doom)
 
     arrivals = (*singles(4, LARGE), Arrival("image", let_new_nodes_die, AFTERNOON))
-    run = play(recommended(*arrivals, until=DAWN, drift={}))
+    run = play(recommended(*arrivals, until=TUESDAY + 2 * HOUR, drift={}), exact=True)
     assert sum(drain.rotated for drain in run.drains) == 1
     assert run.is_halted(run.cluster.end)
 

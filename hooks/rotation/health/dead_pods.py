@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from hooks.rotation.health.controllers import belongs_to, read_pods, workload_of
-from hooks.rotation.health.verdict import RECENT, Terms, failing_since, judge
-from hooks.rotation.model.durations import ALWAYS, add_clamped
+from hooks.rotation.health.verdict import MAX_STARTUP, RECENT, Terms, failing_since, judge
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
@@ -24,18 +24,17 @@ def is_dead(pod: Pod, now: datetime, terms: Terms) -> bool:
     if workload is None or workload.finite or pod.deleting or not is_disrupted(pod):
         return False
     verdict = judge(pod, now, terms)
-    if not verdict.is_failing or verdict.cause is Cause.WORKLOAD or _may_be_recovering(pod):
+    if not verdict.is_failing or verdict.cause is Cause.WORKLOAD or _may_be_recovering(pod, now):
         return False
     return now >= max(verdict.deadline, add_clamped(failing_since(verdict), terms.timeout))
 
 
-def _may_be_recovering(pod: Pod) -> bool:
+def _may_be_recovering(pod: Pod, now: datetime) -> bool:
     """Return whether the Pod has crashed after a long run, and may be replaying a log."""
     crash = pod.last_crash
     if crash is None or crash.ran < RECENT:
         return False
-    # An old crash says nothing about a failure that has begun much later.
-    return crash.restarted is None or (pod.last_change or ALWAYS) - crash.restarted < RECENT
+    return now - (crash.restarted or now) < MAX_STARTUP
 
 
 def read_siblings(reader: Reader, workload: Workload, sample: Iterable[str]) -> Sequence[Pod]:

@@ -36,6 +36,9 @@ def is_outdated(obs: Observation, claim: Claim, record: VerificationRecord | Non
         return True
     if record is not None and claim.node_name == record.successor:
         return not record.drifted
+    # The first nodes of this revision were not Drifted from their launch.
+    if record is not None and claim.revision == record.new and not record.drifted:
+        return True
     return not drifted_early(claim)
 
 

@@ -51,10 +51,13 @@ class Eviction:
         """Return whether the Pods may be evicted now."""
         return not self.in_vain and abs(now - self.at) < EVICTION_TIME
 
+    def is_of(self, workload: Workload) -> bool:
+        """Return whether the dead Pods belong to the workload."""
+        return self.workload.identity == workload.identity
+
     def is_for(self, claim: str, workload: Workload, now: datetime) -> bool:
         """Return whether the workload's dead Pods may be evicted from the named NodeClaim's node now."""
-        is_same = self.claim == claim and self.workload.identity == workload.identity
-        return is_same and self.is_open(now)
+        return self.claim == claim and self.is_of(workload) and self.is_open(now)
 
 
 @dataclass(frozen=True, slots=True)

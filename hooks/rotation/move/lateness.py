@@ -65,9 +65,7 @@ def _waiting_again(workload: Progress, evictions: Sequence[Eviction]) -> Progres
     record = workload.record
     if record.since is None or not record.awaits_replacement:
         return workload
-    own = (
-        e for e in evictions if e.workload.identity == record.workload.identity and not e.in_vain
-    )
+    own = (each for each in evictions if each.is_of(record.workload) and not each.in_vain)
     since = max((record.since, *(each.at for each in own)))
     return replace(workload, record=replace(record, since=since))
 

@@ -29,7 +29,7 @@ def dead_pod_event(view: View, verdict: Verdict, claim: Claim, trial: str) -> Em
 def repair_planned_event(view: View, claim: str, why: str) -> EmitEvent:
     """Return the Warning that the named NodeClaim is broken, for the reason ``why``."""
     is_urgent = view.pool.is_urgent(claim, view.now)
-    when = "now, without waiting for a maintenance window"
+    when = "as soon as it can, without waiting for a maintenance window"
     if not is_urgent:
         when = (
             "first in the next maintenance window, because other Pods work there. To replace it"

@@ -40,5 +40,6 @@ def claims_to_close(obs: Observation) -> list[Claim]:
     claims = repairable_claims(obs.pool, obs.claims)
     if is_evicting(obs):
         return claims
-    suspects = obs.pool.suspect_nodes
+    # Pods that have gone back to a node may work nowhere else.
+    suspects = obs.pool.suspect_nodes - {each.claim for each in obs.pool.returns.standing}
     return [claim for claim in claims if claim.name in suspects]

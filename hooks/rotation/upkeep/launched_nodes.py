@@ -111,8 +111,8 @@ def _witnesses_among(
     by_node = {claim.node_name: claim for claim in new}
     on_new_nodes = [each for each in siblings if each.pod.node_name in by_node]
     dead = [each for each in on_new_nodes if is_dead(each.pod, view.now, terms)]
-    # Any Pod can hang now and then. An image that most of the workload's Pods work on is not the cause.
-    if not dead or len(dead) < sum(each.is_healthy for each in on_new_nodes):
+    # Any Pod can hang now and then. An image on which as many of the workload's Pods work is not the cause.
+    if len(dead) <= sum(each.is_healthy for each in on_new_nodes):
         return
     revision = by_node[dead[0].pod.node_name].revision
     record = _record_of(old, [claim for claim in new if claim.revision == revision])

@@ -107,6 +107,9 @@ class _Reader:
         pods = (each for each in self.pods if each.namespace == namespace)
         return _at_most(LIST_LIMIT, (each for each in pods if matches(selector, each.labels)))
 
+    def unscheduled_pods(self, _namespace: None, _selector: Selector, most: int) -> tuple[Pod, ...]:
+        return tuple(each for each in self.pods if not each.node_name)[:most]
+
     def active_pods(
         self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
     ) -> tuple[Pod, ...]:

@@ -10,7 +10,7 @@ import pytest
 
 from hooks.protocol.core import parse_pod_leniently
 from hooks.rotation.health.soak import has_relapsed, soak_end
-from hooks.rotation.health.verdict import Terms, is_unsteady, judge
+from hooks.rotation.health.verdict import Terms, has_worked, is_unsteady, judge
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.pods import Crash, Pod
 from hooks.rotation.model.verdicts import Cause, Sign
@@ -137,6 +137,14 @@ def test_the_probes_give_the_time_to_start(probes: dict[str, object], seconds: i
 )
 def test_only_recent_trouble_makes_a_pod_unsteady(pod: Pod, expected: bool) -> None:
     assert is_unsteady(pod, NOW, 15 * MINUTE) is expected
+
+
+@pytest.mark.parametrize(("restarts", "expected"), [(3, True), (12, False)])
+def test_a_quick_crash_loop_has_worked_if_it_began_long_after_the_start(
+    restarts: int, expected: bool
+) -> None:
+    looping = crashed("db-0", restarts=restarts, ran=0, ready=False, problem="CrashLoopBackOff")
+    assert has_worked(judge(looping, NOW, Terms(15 * MINUTE))) is expected
 
 
 def test_a_relapse_restarts_the_soak() -> None:

@@ -16,7 +16,7 @@ from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Controller, Crash, Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import LIST_LIMIT, ReadError, ReadTimeoutError
-from hooks.rotation.model.records import VerificationRecord
+from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.urgent import Eviction, Repairs
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.state.workloads import workload_key
@@ -142,14 +142,23 @@ def test_a_pod_that_is_ready_between_its_crashes_waits_for_the_next_one() -> Non
 
 # --- Releases. ---
 
+RELEASE = (
+    of_deployment("api"),
+    replace(of_deployment("api"), name="api-1-y", conditions=NEIGHBOUR.conditions),
+)
+
 
 @pytest.mark.parametrize(
     ("state", "is_evicted"),
     [({"has_rolled_out": True}, True), ({"replaced_pod": "uid"}, True), ({}, False)],
 )
 def test_a_deployments_pod_stays_during_a_release(state: dict[str, Any], is_evicted: bool) -> None:
-    controllers = {"api": Controller(app("api"), 1, **state)}
-    assert bool(cures(of_deployment("api"), controllers=controllers)) is is_evicted
+    controllers = {"api": Controller(app("api"), 2, **state)}
+    assert bool(cures(*RELEASE, controllers=controllers)) is is_evicted
+
+
+def test_a_release_is_no_excuse_for_an_app_that_is_down() -> None:
+    assert cures(of_deployment("api"), controllers={"api": Controller(app("api"), 1)})
 
 
 def test_a_statefulsets_pod_stays_while_its_versions_differ() -> None:
@@ -157,10 +166,11 @@ def test_a_statefulsets_pod_stays_while_its_versions_differ() -> None:
     assert cures(healthy("db-0"), release) == {}
 
 
-def test_a_release_is_no_excuse_on_a_node_that_has_lost_another_dead_pod() -> None:
-    controllers = {"api": Controller(app("api"), 1)}
-    pool = evicted(Eviction("new", WEB, NOW - 10 * MINUTE))
-    assert cures(of_deployment("api"), controllers=controllers, pool=pool)
+@pytest.mark.parametrize(("claim", "name"), [("new", "web"), ("second", "api")])
+def test_a_release_is_no_excuse_once_an_eviction_has_helped(claim: str, name: str) -> None:
+    controllers = {"api": Controller(app("api"), 2)}
+    pool = evicted(Eviction(claim, Workload("shop", "Deployment", name), NOW - 10 * MINUTE))
+    assert cures(*RELEASE, controllers=controllers, pool=pool)
 
 
 # --- The order of the experiments. ---
@@ -183,6 +193,9 @@ def test_after_the_drift_one_pod_goes_for_the_nodepool_until_a_current_node_work
     assert cures(*dead) == {"web-0": SCOUT}
     assert cures(*dead, pool=evicted(Eviction("new", WEB, NOW))) == {"web-0": SCOUT}
     assert cures(dead[0], pool=evicted(Eviction("second", WEB, NOW - 5 * MINUTE))) == {}
+    in_vain = evicted(Eviction("second", WEB, NOW - 46 * MINUTE, in_vain=True))
+    earlier = replace(NEW, drifted_at=NOW - 2 * HOUR)
+    assert cures(stopped("db-0"), pool=in_vain, claims=(earlier,)) == {"db-0": SCOUT}
     assert cures(*dead, healthy("mail-0")) == {"db-0": FIRST, "web-0": FIRST}
     assert cures(*dead, stopped("mail-0")) == {"mail-0": FIRST}
 
@@ -231,6 +244,21 @@ def test_an_eviction_in_vain_is_repeated_only_after_a_change() -> None:
     assert not is_repeated(MINUTE)
     assert is_repeated(-MINUTE)
     assert is_repeated(MINUTE, healthy("db-1", ago=5 * MINUTE))
+
+
+@pytest.mark.parametrize(("ago", "is_repeated"), [(44 * MINUTE, False), (46 * MINUTE, True)])
+def test_an_eviction_in_vain_is_repeated_later_if_the_workload_works_elsewhere(
+    ago: timedelta, is_repeated: bool
+) -> None:
+    pool = evicted(Eviction("new", DB, NOW - ago, in_vain=True))
+    claims = (replace(NEW, drifted_at=NOW - 2 * HOUR), CURRENT)
+    assert bool(cures(stopped("db-0"), healthy("db-1"), pool=pool, claims=claims)) is is_repeated
+
+
+def test_all_members_of_a_statefulset_that_may_lack_its_quorum_go_together() -> None:
+    members = [stopped("db-0"), stopped("db-1", node="second"), stopped("db-2", node="second")]
+    assert set(cures(*members).values()) == {Trial.ALL_MEMBERS}
+    assert len(cures(*members, pool=evicted(JUST_NOW, replace(JUST_NOW, claim="second")))) == 3
 
 
 def test_an_ordered_statefulset_loses_no_pod_that_it_would_not_recreate() -> None:

@@ -11,7 +11,7 @@ import pytest
 
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.moves import MoveState, MovingWorkload, Return, Returns
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
@@ -96,6 +96,11 @@ def test_the_old_node_of_a_rotation_is_never_closed() -> None:
     assert claims_to_close(view.obs) == [NEW]
 
 
+def test_a_node_to_which_pods_have_gone_back_does_not_stay_closed() -> None:
+    pool = replace(evicted(EARLIER), returns=Returns((Return("new", "new", NOW),)))
+    assert claims_to_close(view_of((), pool, claims=CLAIMS).obs) == []
+
+
 def test_one_sync_closes_and_reopens_only_some_of_many_nodes() -> None:
     claims = drifted_nodes(60)
 
@@ -175,12 +180,11 @@ def test_the_node_of_a_moved_pod_that_is_late_need_not_wait_for_its_turn() -> No
         assert [e.claim for e in recorded(view)] == [each.name]
 
 
-def test_nodes_that_are_drifted_from_their_launch_lose_no_pod_unless_a_current_node_exists() -> (
-    None
-):
+def test_a_node_that_an_eviction_may_have_launched_into_a_drift_loop_loses_no_pod() -> None:
     looping = replace(SECOND, created=NOW - 18 * MINUTE, drifted_at=NOW - 17 * MINUTE)
     dead = [stillborn("db-0", 17 * MINUTE, "second", phase="Pending", problem="StartError")]
-    assert recorded(view_of(dead, claims=(NEW, looping))) == ()
-    assert recorded(view_of(dead, claims=(NEW, looping, CURRENT)))
-    before_the_change = replace(looping, created=NOW - 21 * MINUTE)
-    assert recorded(view_of(dead, claims=(NEW, before_the_change)))
+    first = Eviction("new", WEB, NOW - 19 * MINUTE)
+    assert recorded(view_of(dead, claims=(NEW, looping)))
+    assert recorded(view_of(dead, evicted(first), claims=(NEW, looping))) == (first,)
+    proof = [*dead, healthy("mail-0")]
+    assert len(recorded(view_of(proof, evicted(first), claims=(NEW, looping, CURRENT)))) == 2

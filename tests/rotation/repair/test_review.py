@@ -253,7 +253,9 @@ def test_a_job_delays_only_a_repair_that_can_wait(pool: Pool, awaited: list[str]
     ] == awaited
 
 
-@pytest.mark.parametrize(("stored", "words"), [(URGENT, "now,"), (WAITING, "next maintenance")])
+@pytest.mark.parametrize(
+    ("stored", "words"), [(URGENT, "without waiting"), (WAITING, "next maintenance")]
+)
 def test_a_stored_repair_is_reported(stored: Repairs, words: str) -> None:
     (event,) = review_repairs(
         view_of(MIXED, with_repair(stored), POLICY if stored.claims else PLAIN)

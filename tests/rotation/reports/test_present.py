@@ -95,8 +95,10 @@ OUTDATED = machine("new", "ami-bad", drifted=True)
 DOWN = web("new", CRASH)
 
 
-def halt(rotation: VerificationRecord = ROTATION, *, node_failed: bool = False) -> Object:
-    record = FailedRotations(1, NOW - HOUR, rotation, node_failed, cause="Pod shop/gone reports")
+def halt(
+    rotation: VerificationRecord = ROTATION, *, node_failed: bool = False, since: timedelta = HOUR
+) -> Object:
+    record = FailedRotations(1, NOW - since, rotation, node_failed, cause="Pod shop/gone reports")
     return ours(verification_failed=to_annotation(record))
 
 
@@ -134,6 +136,11 @@ STEPS: dict[str, tuple[Object, list[Object], str]] = {
         halt(replace(ROTATION, claim="", workloads=(), successor=""), node_failed=True),
         [OLD],
         "Pin the image 'ami-good'",
+    ),
+    "halt, pinned in vain": (
+        halt(since=3 * HOUR),
+        [PINNED, machine("c", "ami-good"), web("c", CRASH)],
+        "Find out why Deployment shop/web fails",
     ),
     "halt, pinned": (halt(), [PINNED, OUTDATED, DOWN], ROLLBACK),
     "halt, pinned, another bad node": (

@@ -92,8 +92,8 @@ RELEASE = {"app": "db", "controller-revision-hash": "2"}
         ),
         pytest.param(FAILING[1:], id="only the leader is Ready"),
         pytest.param(
-            [*FAILING, *(healthy(f"db-{n}", "a", 16 * MINUTE) for n in (4, 5, 6))],
-            id="most Pods work there",
+            [*FAILING, *(healthy(f"db-{n}", "a", 16 * MINUTE) for n in (4, 5))],
+            id="as many Pods work there",
         ),
         pytest.param(
             [replace(FAILING[0], ready_since=NOW - 9 * HOUR), *FAILING[1:]], id="a slow start"

@@ -94,7 +94,7 @@ def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
         return ClosingCheck(obstacle)
     since = _busy_since(candidate, jobs)
     needs_closing = node.closed or since is not None
-    obstacle = (_stranded_pod(rest) or _stranded_follower(candidate, jobs)) if needs_closing else ""
+    obstacle = (_stranded_pod(rest) or stranded_follower(candidate, jobs)) if needs_closing else ""
     return ClosingCheck(obstacle, since)
 
 
@@ -197,7 +197,7 @@ def _stranded_pod(candidate: Candidate) -> str:
     return ""
 
 
-def _stranded_follower(candidate: Candidate, jobs: Jobs) -> str:
+def stranded_follower(candidate: Candidate, jobs: Jobs) -> str:
     """Return a clause that names a Pod that must run beside a Pod of this Node, or "".
 
     The steps of a pipeline can be tied to one node in this way. The next step would stay Pending.

@@ -174,7 +174,7 @@ def _after_halt(view: View, halt: FailedRotations, states: Sequence[WorkloadStat
     suspect = Suspect(view, halt.move, halt.faulty)
     failing = [each for each in states if each.failing or each.cause]
     failing.sort(key=lambda each: each.condition is not Condition.DOWN)
-    if failing and all(_has_other_cause(view, each) for each in failing):
+    if failing and all(_has_other_cause(view, e) or _fails_again(view, halt, e) for e in failing):
         return _investigate(failing[0])
     is_corrected = suspect.is_corrected
     if is_corrected and suspect.nodes:
@@ -188,6 +188,13 @@ def _after_halt(view: View, halt: FailedRotations, states: Sequence[WorkloadStat
         command = f"kubectl describe node {suspect.nodes[0].node_name}"
         return NextStep(Action.INVESTIGATE, "Find out why the new node has failed:", command)
     return _end_of_halt(view, halt, states, is_corrected=is_corrected)
+
+
+def _fails_again(view: View, halt: FailedRotations, state: WorkloadState) -> bool:
+    """Return whether the workload also fails on a node that was launched after the change was taken back."""
+    since = (claim for claim in view.obs.claims if claim.created > halt.at)
+    good = {c.node_name for c in since if c.revision == halt.move.old != halt.move.new}
+    return any(pod.node_name in good for pod in state.failing)
 
 
 def _with_other_causes(

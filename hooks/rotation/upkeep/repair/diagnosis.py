@@ -21,7 +21,12 @@ from hooks.rotation.health.dead_pods import is_dead, read_siblings
 from hooks.rotation.health.revisions import claim_of_node, expected_revision, proven_at
 from hooks.rotation.health.sampling import share_of
 from hooks.rotation.health.shortages import short_since
-from hooks.rotation.health.verdict import Terms, failing_since, judge, time_needed_to_start
+from hooks.rotation.health.verdict import (
+    Terms,
+    failing_since,
+    judge,
+    time_needed_to_start,
+)
 from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
@@ -48,6 +53,9 @@ _OLD_SHORTAGE: Final = timedelta(days=3)
 """A workload that was short so long before the drift has its own fault. That covers a weekend."""
 _TIME_TO_ANSWER: Final = timedelta(hours=12)
 """A change of the image that comes so soon after a failure may be the user's answer to it."""
+_TIME_TO_RETRY: Final = timedelta(minutes=45)
+"""How long a failed experiment keeps the next one waiting, if that one could still heal a workload."""
+_SMALLEST_QUORUM: Final = 3
 _TIME_TO_RECOVER: Final = timedelta(minutes=1)
 """How long the dead Pods get to recover by themselves after a sibling has, as when a dependency is back."""
 
@@ -58,8 +66,9 @@ class Trial(StrEnum):
     WORKS_ELSEWHERE = "The same version is healthy on a node that is not Drifted."
     FIRST_OF_WORKLOAD = "The workload's other dead Pods follow if the replacement becomes healthy."
     FIRST_OF_NODEPOOL = (
-        "No other dead Pod follows until a node that is not Drifted runs a healthy Pod."
+        "The other dead Pods wait until a node that is not Drifted runs a healthy Pod."
     )
+    ALL_MEMBERS = "No Pod of the StatefulSet is Ready, and one alone may lack its quorum."
 
 
 @dataclass(frozen=True, slots=True)
@@ -217,8 +226,8 @@ class Examiner:
             for cure in cures:
                 self._add_broken_node(diagnosis, cure.dead, obstacle)
             return
-        proven = [cure for cure in cures if cure.trial is Trial.WORKS_ELSEWHERE]
-        diagnosis.cures += proven or [min(cures, key=self._rank_as_scout)]
+        together = [c for c in cures if c.trial in {Trial.WORKS_ELSEWHERE, Trial.ALL_MEMBERS}]
+        diagnosis.cures += together or [min(cures, key=self._rank_as_scout)]
 
     def _may_be_starting(self, dead: DeadPod, siblings: Sequence[Verdict]) -> bool:
         """Return whether the Pod may only be slow, so that an eviction would make it start all over."""
@@ -245,11 +254,12 @@ class Examiner:
             return False
         if any(each.is_failing for each in elsewhere):
             return True
-        # A bad node can stall a release for good. It has shown itself if it has lost another dead Pod.
-        others = (e for e in self._pool.evictions if e.workload.identity != dead.workload.identity)
-        if any(each.claim == dead.claim.name and not each.in_vain for each in others):
+        # A bad node can stall a release for good, so a release excuses nothing once the node is suspect.
+        helped = (each for each in self._pool.evictions if not each.in_vain)
+        if any(each.claim == dead.claim.name or each.is_of(dead.workload) for each in helped):
             return False
-        return self._is_in_a_release(dead.workload, siblings)
+        is_up = any(each.is_healthy for each in siblings)
+        return is_up and self._is_in_a_release(dead.workload, siblings)
 
     def _is_in_a_release(self, workload: Workload, siblings: Sequence[Verdict]) -> bool:
         if workload.kind != "Deployment":
@@ -289,9 +299,10 @@ class Examiner:
         if healthy := _healthy_alike(dead, elsewhere):
             is_settled = self._now - min(each.since for each in healthy) >= _TIME_TO_RECOVER
             return Trial.WORKS_ELSEWHERE if is_settled else None
-        if self._has_sent_a_scout(dead, siblings, elsewhere):
-            return None
-        return self._trial_of_scout(dead)
+        trial = self._trial_of_scout(dead)
+        if trial is Trial.FIRST_OF_WORKLOAD and _may_lack_a_quorum(dead, siblings):
+            return Trial.ALL_MEMBERS
+        return None if self._has_sent_a_scout(dead, siblings, elsewhere) else trial
 
     def _trial_of_scout(self, dead: DeadPod) -> Trial | None:
         """Return why the Pod should be the first of its workload to try a new node, or None."""
@@ -302,8 +313,10 @@ class Examiner:
             return None
         if dead.may_have_caused_the_change:
             return Trial.FIRST_OF_WORKLOAD
-        # Nobody has chosen the next image as a cure, so each incident risks only one Pod on it.
-        since = (each for each in self._pool.evictions if each.at >= dead.began)
+        # Nobody has chosen the next image as a cure, so only one Pod is risked on it at a time. That Pod may
+        # be the client of another dead one.
+        earliest = max(dead.began, self._now - _TIME_TO_RETRY)
+        since = (each for each in self._pool.evictions if each.at >= earliest)
         is_first = all(each.is_for(dead.claim.name, dead.workload, self._now) for each in since)
         return Trial.FIRST_OF_NODEPOOL if is_first else None
 
@@ -325,7 +338,10 @@ class Examiner:
         """Return whether an eviction has not helped the workload, and nothing has changed since."""
         recovered = max((each.since for each in elsewhere if each.is_healthy), default=ALWAYS)
         changed = max(dead.drifted_at, recovered)
-        own = (e for e in self._pool.evictions if e.workload.identity == dead.workload.identity)
+        # The workload is not at fault then, and nothing shows when a second bad image has been corrected.
+        if dead.is_blamed or _healthy_alike(dead, elsewhere):
+            changed = max(changed, self._now - _TIME_TO_RETRY)
+        own = (each for each in self._pool.evictions if each.is_of(dead.workload))
         return any(each.in_vain and each.at >= changed for each in own)
 
     def _has_sent_a_scout(
@@ -337,9 +353,7 @@ class Examiner:
         if any(not each.pod.node_name for each in siblings):
             return True
         for eviction in self._pool.evictions:
-            if eviction.workload.identity != dead.workload.identity or not eviction.is_open(
-                self._now
-            ):
+            if not eviction.is_of(dead.workload) or not eviction.is_open(self._now):
                 continue
             if eviction.claim != dead.claim.name:
                 return True
@@ -421,6 +435,11 @@ class Examiner:
 
 def _has_old_shortage(dead: DeadPod) -> bool:
     return not dead.is_blamed and dead.drifted_at - dead.began > _OLD_SHORTAGE
+
+
+def _may_lack_a_quorum(dead: DeadPod, siblings: Sequence[Verdict]) -> bool:
+    has_members = dead.workload.kind == "StatefulSet" and len(siblings) >= _SMALLEST_QUORUM
+    return has_members and not any(each.pod.ready for each in siblings)
 
 
 def _healthy_alike(dead: DeadPod, verdicts: Sequence[Verdict]) -> list[Verdict]:

@@ -8,11 +8,12 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Final
 
-from hooks.rotation.checks.may_start.closing import can_spare_node
+from hooks.rotation.checks.may_start.closing import can_spare_node, stranded_follower
 from hooks.rotation.context import Governed, View
 from hooks.rotation.health.sampling import share_of
 from hooks.rotation.health.verdict import MAX_STARTUP
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.urgent import Eviction
 from hooks.rotation.model.verdicts import Verdict
@@ -56,10 +57,12 @@ def _outcome(
             return None
         if _has_not_helped(view, examiner, replacements, origin):
             return replace(eviction, in_vain=True)
+    if claim is None:
+        return eviction
     # Other Pods must not stay Pending because of a closed Node.
-    if claim is not None and not can_spare_node(governed.candidate(reader, claim, Mode.SURGE)):
-        return None
-    return eviction
+    candidate = governed.candidate(reader, claim, Mode.SURGE)
+    is_needed = not can_spare_node(candidate) or stranded_follower(candidate, Jobs())
+    return None if is_needed else eviction
 
 
 def _has_not_helped(

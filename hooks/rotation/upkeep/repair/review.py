@@ -15,11 +15,11 @@ from typing import Final, NamedTuple
 from hooks import names
 from hooks.rotation.context import Governed, View
 from hooks.rotation.health.controllers import read_health
-from hooks.rotation.health.drift import drifted_early, is_corrected, is_outdated
+from hooks.rotation.health.drift import is_corrected, is_outdated
 from hooks.rotation.health.sampling import share_of, turn_at
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, Upkeep
-from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
@@ -29,7 +29,7 @@ from hooks.rotation.model.writes import EvictDeadPod
 from hooks.rotation.policy.due import has_drift_loop
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.reports.repair_events import dead_pod_event, repair_planned_event
-from hooks.rotation.state.evictions import claims_to_close, is_evicting, repairable_claims
+from hooks.rotation.state.evictions import claims_to_close, is_evicting
 from hooks.rotation.state.halt import halt_of, may_replace_during_halt
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.upkeep.repair.diagnosis import Cure, Diagnosis, Examiner
@@ -113,7 +113,9 @@ def _review(view: View, selected: str) -> _Review:
         diagnosis, evictions = _examine(view, governed, eligible, selected)
     else:
         # While new nodes are faulty, the Drifted ones are needed for new Pods.
-        evictions = [] if repairable_claims(pool, view.obs.claims) else list(pool.evictions)
+        policy = governed.policy
+        is_in_use = policy.rotate_drifted and not policy.dry_run and not halt_of(pool, policy)
+        evictions = list(pool.evictions) if is_in_use else []
     due = [cure for cure in diagnosis.cures if _is_decided(view, cure)]
     if not due:
         evictions += _new_decisions(view, diagnosis.cures)
@@ -143,14 +145,11 @@ def _eligible(view: View, policy: Policy) -> list[Claim]:
 
 
 def _without_born_drifted(view: View, claims: Sequence[Claim]) -> list[Claim]:
-    """Leave out the nodes that may be in a drift loop, where each eviction would launch the next one."""
-    if not any(map(drifted_early, claims)):
-        return list(claims)
+    """Leave out the nodes that an eviction may have launched into a drift loop, which would never end."""
     if any(claim.ready and not claim.drifted for claim in view.obs.claims):
         return list(claims)
-    changes = (c.drifted_at for c in claims if c.drifted_at and is_outdated(view.obs, c))
-    latest = max(changes, default=ALWAYS)
-    return [claim for claim in claims if claim.created <= latest or is_outdated(view.obs, claim)]
+    first = min((each.at for each in view.pool.evictions), default=NEVER)
+    return [claim for claim in claims if claim.created < first or is_outdated(view.obs, claim)]
 
 
 def _examine(
