@@ -75,7 +75,12 @@ def _doubts(pools: Sequence[PoolStatusReport], now: datetime) -> Iterator[str]:
     if due:
         claims = named("NodeClaim", (life.claim.name for life in due), 2)
         yield f"DONE assumes that the next attempt on {claims} succeeds."
-    if missing := {status.pool: status.missing for status in pools if status.missing}:
+    rotations = (each.rotation for status in pools if status.done for each in status.rotations)
+    if blocked := [each.claim.name for each in rotations if each.lane.is_waiting]:
+        yield f"DONE assumes that nothing blocks the drain of {named('NodeClaim', blocked, 2)} any longer."
+    # The forecast cannot know when a halt ends, so it lets every node expire.
+    running = (status for status in pools if status.safety.halt is None)
+    if missing := {status.pool: status.missing for status in running if status.missing}:
         yield (
             f"In {named('NodePool', missing)}, {counted(sum(missing.values()), 'node')} will expire"
             " before being rotated. Run `noderotation plan` for advice."

@@ -72,7 +72,7 @@ def test_a_halt_is_a_note_for_check_and_fatal_for_plan(server: StandIn, run: Run
     annotations_of(server, POOL).update(FAILED)
     checked = run("check", "--output", "json")
     notes = json.loads(checked.stdout)["notes"]
-    assert (checked.exit_code, sum("after an earlier rotation" in note for note in notes)) == (0, 1)
+    assert (checked.exit_code, sum("halted after a failure" in note for note in notes)) == (0, 1)
     planned = run("plan", "--output", "json")
     findings = json.loads(planned.stdout)["findings"]
     assert planned.exit_code == 1

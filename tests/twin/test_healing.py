@@ -78,14 +78,16 @@ def test_a_short_app_heals_after_the_pin_no_later_than_with_stock_karpenter(
     assert unrequested_starts_outside_windows(ours) == []
     assert during.step["action"] == "Wait"
     assert "has evicted Pods of Deployment shop-1/shop-1" in during.text
+    assert "will expire before" not in during.text
     assert not ours.is_halted(ours.cluster.end)
     assert breaches(ours, stock) == []
 
 
 @pytest.mark.slow
 def test_dead_pods_that_a_pdb_keeps_get_their_nodes_rotated_and_the_reason_is_shown() -> None:
-    status = Status()
-    incident = (bad_image(DAWN), image(PINNED), status.read(PINNED + MINUTE))
+    status, draining = Status(), Status()
+    readings = (status.read(PINNED + MINUTE), draining.read(PINNED + 10 * MINUTE))
+    incident = (bad_image(DAWN), image(PINNED), *readings)
     cluster = moving_cluster(*shops(2, pdb="IfHealthyBudget"), *incident, until=PINNED + 2 * HOUR)
     run = play(cluster)
     assert unready_pods(run, PINNED + 90 * MINUTE) == []
@@ -96,6 +98,9 @@ def test_dead_pods_that_a_pdb_keeps_get_their_nodes_rotated_and_the_reason_is_sh
         )
     assert planned
     assert "is not evicted, because PodDisruptionBudget shop-" in status.text
+    # The apps are only short, but one command saves them the hour that the drain would wait.
+    assert draining.step["command"].startswith("kubectl delete pod -n shop-")
+    assert "DONE assumes that nothing blocks the drain" in draining.text
 
 
 def packed(*arrivals: Arrival, until: timedelta) -> Cluster:

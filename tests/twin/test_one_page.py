@@ -13,6 +13,7 @@ from tests.twin import catalogue, incidents
 from tests.twin.apps import App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
 from tests.twin.measures import outages
+from tests.twin.moving_situations import evicted_apps
 from tests.twin.pager import HALTED, RETURNED, WORKLOAD_DOWN
 from tests.twin.playing import play
 from tests.twin.situations import NEVER, app, recommended
@@ -80,25 +81,31 @@ def first_night(
 
 
 @pytest.mark.parametrize(
-    ("cluster", "least_nodes"),
+    ("cluster", "evictions", "rotations"),
     [
-        pytest.param(first_night(*SHARING, load=MORNING - HOUR), 1, id="in the soak"),
-        pytest.param(first_night(*SHARING, load=DAY, strategy="Surge"), 1, id="Surge"),
+        pytest.param(first_night(*SHARING, load=MORNING - HOUR), 3, 0, id="in the soak"),
+        pytest.param(first_night(*SHARING, load=DAY, strategy="Surge"), 3, 0, id="Surge"),
         pytest.param(
-            first_night(*SHARING, load=DAY, image="newer", strategy="Surge"), 1, id="a newer image"
+            first_night(*SHARING, load=DAY, image="newer", strategy="Surge"),
+            3,
+            0,
+            id="a newer image",
         ),
-        pytest.param(first_night(*SINGLES, drift=NO_SOAK), 4, id="a repair of many nodes"),
-        pytest.param(first_night(*each_of(3, catalogue.web), drift=NO_SOAK), 4, id="under PDBs"),
+        pytest.param(first_night(*SINGLES, drift=NO_SOAK), 4, 0, id="a repair of many nodes"),
+        pytest.param(first_night(*each_of(3, catalogue.web), drift=NO_SOAK), 0, 4, id="under PDBs"),
     ],
 )
-def test_a_halt_pages_once_and_until_the_pin(cluster: Cluster, least_nodes: int) -> None:
+def test_a_halt_pages_once_and_until_the_pin(
+    cluster: Cluster, evictions: int, rotations: int
+) -> None:
     run = play(cluster)
     (page,) = pages_of(run)
     assert page.alert == HALTED
     victims = {name for name, (start, end) in outages(run) if start < MONDAY + MORNING <= end}
     assert sum(page.names_any_of([each]) for each in victims) >= min(len(victims), 3) > 0
     assert MORNING <= resolved_at(page) <= MORNING + SOON
-    assert len(starts(run, MORNING)) >= least_nodes
+    assert len(evicted_apps(run)) >= evictions
+    assert len(starts(run, MORNING)) >= rotations
     assert dead_pods(run) == []
 
 
@@ -132,7 +139,9 @@ def test_the_page_stays_while_a_pause_blocks_the_repair() -> None:
 
 def test_a_page_comes_when_a_pause_interrupts_the_repair() -> None:
     paused = MORNING + 2 * MINUTE
-    first, second = pages_of(play(first_night(*SINGLES, app(pause, paused), drift=NO_SOAK)))
+    # Their PDBs keep the dead Pods, so the nodes are rotated, which takes long enough to be interrupted.
+    webs = each_of(3, catalogue.web)
+    first, second = pages_of(play(first_night(*webs, app(pause, paused), drift=NO_SOAK)))
     assert resolved_at(first) <= paused
     assert second.alert == WORKLOAD_DOWN
     assert second.at - MONDAY <= paused + 3 * SOON

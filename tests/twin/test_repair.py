@@ -23,6 +23,7 @@ from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import LARGE, REGISTRY, SMALL, App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Setup
 from tests.twin.measures import outages
+from tests.twin.moving_situations import evicted_apps
 from tests.twin.playing import play
 from tests.twin.situations import app, recommended
 from tests.twin.timeline import OWN_ALARM, Timeline, is_service, is_serving, node_of
@@ -257,7 +258,9 @@ def pause(it: App) -> None:
 
 def test_a_repair_waits_for_a_pause() -> None:
     run = play(weekend(*WEBS, app(pause, LOAD)))
-    assert LOAD + 2 * HOUR <= starts_by_day(run)[0] < LOAD + 2 * HOUR + 11 * MINUTE
+    first = run.evictions_without_a_move[0].at - MONDAY
+    assert LOAD + 2 * HOUR <= first < LOAD + 2 * HOUR + 11 * MINUTE
+    assert starts_by_day(run) == []
     assert dead_pods(run) == []
 
 
@@ -270,13 +273,15 @@ def test_pods_that_recover_during_the_pause_are_left_alone() -> None:
     run = play(weekend(*WEBS, app(pause, LOAD), app(recover, LOAD + HOUR)))
     assert dead_pods(run) == []
     assert starts_by_day(run) == []
+    assert evicted_apps(run) == []
 
 
-def test_a_second_bad_image_replaces_each_dead_node_once() -> None:
+def test_a_second_bad_image_evicts_each_dead_pod_once() -> None:
     cluster = weekend(*SINGLES[:3])
     arrivals = (*cluster.arrivals[:-1], app(incidents.bad_image, PINNED, repair=100 * DAY))
     run = play(replace(cluster, arrivals=arrivals, outage_repair=None))
-    assert len(starts_by_day(run)) == 3
+    assert sorted(evicted_apps(run)) == [each.name for each in SINGLES[:3]]
+    assert starts_by_day(run) == []
 
 
 # --- Failures that no image has caused. ---

@@ -24,7 +24,10 @@ def closed_events(view: View, closed: Mapping[str, Closing]) -> Iterator[EmitEve
         if claim is not None:
             purpose = "so that its Jobs can finish before its rotation"
             if closed[node.name].purpose is Purpose.HALT:
-                purpose = "because it appears to be faulty. The Node is reopened when the halt ends"
+                purpose = (
+                    "because it appears to be faulty. The Node is reopened when the halt ends, unless a"
+                    " repair has evicted a dead Pod from it"
+                )
             note = (
                 f"Node {node.name} is closed to new Pods with the taint {names.CLOSED}:NoSchedule,"
                 f" {purpose}."

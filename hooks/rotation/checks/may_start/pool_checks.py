@@ -114,7 +114,7 @@ def _halt_blocker(situation: PoolSituation) -> StartBlocker | None:
     failures = halt_of(situation.pool, situation.policy)
     if failures is None:
         return None
-    why = f"the NodePool was halted after an earlier rotation (see `noderotation status {pool}`)"
+    why = f"the NodePool is halted after a failure (see `noderotation status {pool}`)"
     detail = describe_halt(pool, failures)
     return StartBlocker(Reason.HALTED, detail=detail, held_by=HeldBy("halted", why))
 

@@ -35,7 +35,7 @@ def steps_after_failures(
     down = [each for each in states if each.condition is Condition.DOWN]
     degraded = [each for each in states if each.condition is Condition.DEGRADED]
     if repair := step_of_repair(view):
-        yield from _deletions_of_dead_pods(view, down)
+        yield from _deletions_of_dead_pods(view, (*down, *degraded))
         yield repair
         return
     yield from _ways_back(view, down)
@@ -102,11 +102,11 @@ def _ways_back(view: View, down: Sequence[WorkloadState]) -> Iterator[NextStep]:
                 yield NextStep(Action.ABORT, text, f"noderotation abort {view.pool.name}")
 
 
-def _deletions_of_dead_pods(view: View, down: Sequence[WorkloadState]) -> Iterator[NextStep]:
+def _deletions_of_dead_pods(view: View, states: Sequence[WorkloadState]) -> Iterator[NextStep]:
     """Yield the step that removes the dead Pods for which the drain of a broken node is waiting."""
     broken = (claim for claim in view.obs.claims if claim.name in view.pool.broken_nodes)
     draining = {claim.node_name for claim in broken if claim.deleting}
-    for state in down:
+    for state in states:
         dead = [pod for pod in state.failing if pod.node_name in draining and not pod.ready]
         if refused := [pod.name for pod in dead if is_refused(view, pod)]:
             text = (

@@ -103,7 +103,7 @@ def describe_failures(view: View, halt: FailedRotations | None) -> Iterator[str]
         where = "after a rotation" if halt.move.claim else "on nodes that Karpenter has launched"
         what = f"{name_workloads(halt.move.workloads)} failed {where}"
         if halt.has_unjoined_nodes:
-            what = "new nodes have not joined the cluster"
+            what = "new nodes have not joined the cluster, so Pods that need one stay Pending"
         elif halt.node_failed:
             what = "a new node turned NotReady"
         halted = f"Rotations are halted, because {what} ({format_time(halt.at)})."

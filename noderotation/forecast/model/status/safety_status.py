@@ -141,8 +141,8 @@ def _explain_repairs(view: View, policy: Policy) -> str:
         workloads = name_workloads(list({e.workload.identity: e.workload for e in helped}.values()))
         nodes = named("NodeClaim", sorted(view.pool.suspect_nodes))
         sentences.append(
-            f"noderotation has evicted Pods of {workloads}, because they had failed for recoveryTimeout on"
-            f" the Drifted {nodes}. Such a node stays closed to new Pods, and is rotated first."
+            f"noderotation has evicted Pods of {workloads}, because they had kept failing on the Drifted"
+            f" {nodes}. Such a node stays closed to new Pods, and is rotated first."
         )
     if in_vain := [each.workload for each in view.pool.evictions if each.in_vain]:
         sentences.append(
