@@ -118,6 +118,20 @@ def test_a_canary_whose_pods_crash_and_go_back_pages_before_the_morning() -> Non
     assert unready_pods(run, DAWN) == []
 
 
+@pytest.mark.slow_except("HANGS")
+@pytest.mark.parametrize("symptom", ["HANGS", "REJECTS"])
+def test_the_return_of_one_workload_pages_before_the_morning_and_until_the_pin(
+    symptom: str,
+) -> None:
+    incident = (bad_image(AFTERNOON, Symptom[symptom], ["shop-0"]), image(DAWN))
+    run = play(moving_cluster(*shops(1), *incident, until=DAWN + HOUR))
+    (page,) = (page for page in our_pages(run) if page.pool == POOL)
+    assert page.at - MONDAY < TUESDAY + 2 * HOUR
+    assert "Pin the image 'first'" in page.text
+    assert page.resolved is not None
+    assert DAWN <= page.resolved - MONDAY <= DAWN + 10 * MINUTE
+
+
 @pytest.mark.slow_except("pin")
 @pytest.mark.parametrize("fix", [pytest.param("first", id="pin"), "newer"])
 def test_successors_that_never_join_make_the_image_suspect_before_the_morning(fix: str) -> None:

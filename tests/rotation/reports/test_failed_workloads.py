@@ -105,6 +105,26 @@ def test_the_first_verdict_against_the_revision_is_urgent(keys: str, urgency: Ur
     assert urgencies(entry) == [urgency] * len(keys)
 
 
+@pytest.mark.parametrize(
+    ("sign", "is_in_use", "urgency"),
+    [
+        ("hangs", False, Urgency.REVISION_AT_FAULT),
+        ("hangs", True, Urgency.NONE),
+        ("is rejected", True, Urgency.REVISION_AT_FAULT),
+    ],
+)
+def test_one_workload_that_its_return_has_cured_is_urgent_unless_it_may_have_hung_by_chance(
+    sign: str, urgency: Urgency, *, is_in_use: bool
+) -> None:
+    failure = FailedWorkload(
+        "web", Cause.REVISION, works_on_old_node=True, is_rejected=sign == "is rejected"
+    )
+    observation, _ = observe("4h", MOVE_FIRST, pool(), old_node("200h"))
+    revision = observation.claims[0].revision if is_in_use else Revision("bad")
+    entry = replace(went_back(failure), revision=revision, successor="b")
+    assert urgencies(entry, left="200h") == [urgency]
+
+
 def test_a_workload_is_down_until_a_read_shows_a_ready_pod(monkeypatch: pytest.MonkeyPatch) -> None:
     assert urgencies(went_back(OWN_FAULT), up=False) == [Urgency.WORKLOAD_DOWN]
     assert urgencies(went_back(OWN_FAULT)) == [Urgency.NONE]
