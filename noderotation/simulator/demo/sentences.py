@@ -37,7 +37,9 @@ from noderotation.simulator.verdict.spares import is_spare
 from noderotation.simulator.verdict.times import SLACK
 
 _SECOND = timedelta(seconds=1)
-_QUOTED_EVENTS = frozenset({names.ROTATION_HALTED, names.ROTATION_RESUMED, Reason.MOVE_RETURNED})
+_QUOTED_EVENTS = frozenset(
+    {names.ROTATION_HALTED, names.DEAD_POD_EVICTED, names.ROTATION_RESUMED, Reason.MOVE_RETURNED}
+)
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,6 +29,7 @@ from noderotation.simulator.verdict.queries import (
     verified_claims,
     waiting_drains,
 )
+from noderotation.simulator.verdict.repairs import removals_of_dead_pods
 from noderotation.simulator.verdict.rotations import in_flight
 from noderotation.simulator.verdict.times import SLACK
 
@@ -101,7 +102,11 @@ def one_at_a_time(case: Case) -> list[str]:
 
 
 def one_new_node_each(case: Case) -> list[str]:
-    """Check that Karpenter creates at most one NodeClaim for each rotation, summed over overlapping ones."""
+    """Check that Karpenter creates at most one NodeClaim for each rotation, summed over overlapping ones.
+
+    The replacement of a dead Pod that is evicted between the rotations may need a node too.
+    """
+    healed = [each for each in removals_of_dead_pods(case) if not in_flight(case.rotations, each)]
     found: list[str] = []
     starts = [one.anchored.revision for one in case.rotations]
     bounds = [start for start in starts if len(in_flight(case.rotations, start)) == 1]
@@ -115,7 +120,7 @@ def one_new_node_each(case: Case) -> list[str]:
             and label(one.object, POOL_LABEL) == case.pool
             and start < one.revision < end
         ]
-        if len(made) > len(rotated):
+        if len(made) > len(rotated) + sum(start < each < end for each in healed):
             found.append(
                 f"the rotation of {', '.join(rotated)} created too many nodes: {', '.join(made)}"
             )

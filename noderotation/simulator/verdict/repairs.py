@@ -36,6 +36,22 @@ def repairs(case: Case) -> set[tuple[int, str]]:
     return found
 
 
+def removals_of_dead_pods(case: Case) -> list[int]:
+    """Return the revisions at which a Pod that its node has broken was removed, although that node stayed."""
+    found = []
+    for moment in case.moments():
+        change, before = moment.change, moment.before
+        if change.kind != "Pod" or before is None:
+            continue
+        node = moment.world["Node"].get(("", before.get("spec", {}).get("nodeName", "")))
+        if node is None or is_leaving(node):
+            continue
+        is_removed = change.type == "DELETED" or is_leaving(change.object)
+        if is_removed and fails_because_of(node, before):
+            found.append(change.revision)
+    return found
+
+
 def _nodes_with_a_new_failure(moment: Moment) -> set[str]:
     change = moment.change
     if change.kind == "Pod":

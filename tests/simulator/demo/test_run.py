@@ -293,6 +293,7 @@ def test_everything_in_the_scenario_happened(text: Ran) -> None:
         "Injected fault: The node class now uses the bad image",
         "Event RotationHalted",
         "The administrator rolls the node image back",
+        "Event DeadPodEvicted",
         "Event RotationResumed",
         "An administrator adds this window, and sets strategy: MoveFirst",
         "Injected fault: The node class uses the bad image",
