@@ -11,12 +11,16 @@ import yaml
 
 from hooks import names
 from hooks.cluster import transport
+from hooks.protocol.karpenter import parse_nodeclaim
+from hooks.rotation.state.records import to_annotation
 from noderotation.simulator.cluster.metacontroller.webhook import Reply
+from noderotation.simulator.cluster.objects import name_of
 from tests.budgets.stage import DAY, DEFAULT, EVENING, HOUR, Managed, refusal
 from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.scenarios.stage import Object
 from tests.support.in_process import response_of
+from tests.telemetry.halts import HALT
 
 pytestmark = pytest.mark.long
 
@@ -189,6 +193,20 @@ def test_a_pause_holds_back_consolidation_until_it_ends(stage: Managed, length: 
     assert stage.blocks("Underutilized")
     stage.pause(360)
     assert len(stage.budgets()) == settled
+
+
+def test_a_halt_holds_back_consolidation_until_it_ends(stage: Managed) -> None:
+    stage.add_pool()
+    stage.add_pool("pb")
+    stage.govern()
+    claim = next(each for each in stage.api.find("NodeClaim") if name_of(each).startswith("pa"))
+    move = replace(HALT.move, new=parse_nodeclaim(claim).revision)
+    stage.mark(names.VERIFICATION_FAILED, to_annotation(replace(HALT, at=stage.now(), move=move)))
+    stage.skip(10 * DAY)
+    assert stage.blocks("Underutilized")
+    assert not stage.blocks("Underutilized", name="pb")
+    stage.mark(names.VERIFICATION_FAILED, None)
+    assert not stage.blocks("Underutilized")
 
 
 def test_cancelling_a_pause_lets_karpenter_consolidate(stage: Managed) -> None:

@@ -102,8 +102,12 @@ def depends_on_other_pools(pool: Pool, policies: Policies, now: datetime) -> boo
         return False
     if exposed_until([pool], policies, now) is not None:
         return True
-    has_pause = pool.disruption.own_for(BudgetPurpose.PAUSE) is not None
-    return has_pause and not pool.is_frozen(now)
+    if pool.disruption.own_for(BudgetPurpose.PAUSE) is None:
+        return False
+    policy = resolve_governance(policies, pool.labels).policy
+    if policy is None:
+        return not pool.is_frozen(now)
+    return _stopped_until(pool, policy, now) is None
 
 
 def exposed_until(pools: Iterable[Pool], policies: Policies, now: datetime) -> datetime | None:
@@ -192,7 +196,7 @@ def _wanted_entries(
     elif policy.rotate_drifted:
         # Karpenter must patch the nodes that noderotation cannot. The cause may pass, so the block runs out.
         entries.append(_active(BudgetPurpose.DRIFT, pool, now))
-    ends = list(filter(None, (exposed, _frozen_until(pool, now))))
+    ends = list(filter(None, (exposed, _stopped_until(pool, policy, now))))
     if ends and can_pause(pool) and pool.disruption.consolidates:
         entries.append(_timed(BudgetPurpose.PAUSE, pool, now, min(max(ends), now + lease)))
     # The same entry is there already if the record was lost. Nothing proves that it is not the user's.
@@ -200,7 +204,11 @@ def _wanted_entries(
     return tuple(wanted[: max(room, 0)])
 
 
-def _frozen_until(pool: Pool, now: datetime) -> datetime | None:
+def _stopped_until(pool: Pool, policy: Policy, now: datetime) -> datetime | None:
+    """Return until when the NodePool needs a pause of consolidation for reasons of its own."""
+    # Consolidation would move healthy Pods from the good nodes to new, faulty ones.
+    if pool.failures is not None and policy.safety.halts_after(pool.failures.count):
+        return NEVER
     if not pool.is_frozen(now):
         return None
     return pool.freeze if isinstance(pool.freeze, datetime) else NEVER

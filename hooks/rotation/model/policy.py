@@ -67,6 +67,10 @@ class Safety:
     """The selector of the PDBs that an operator opens during a drain, or None if there are none."""
     hold_while: tuple[HoldQuery, ...] = ()
 
+    def halts_after(self, failed_rotations: int) -> bool:
+        """Return whether so many failed rotations halt a NodePool."""
+        return self.enforce and failed_rotations >= self.failure_threshold
+
 
 @dataclass(frozen=True, slots=True)
 class Jobs:

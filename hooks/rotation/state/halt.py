@@ -20,9 +20,8 @@ _MAX_NAMES_LENGTH: Final = 300
 
 def halt_of(pool: Pool, policy: Policy) -> FailedRotations | None:
     """Return the failed verifications that have halted the NodePool, or None if it is not halted."""
-    safety = policy.safety
     failures = pool.failures
-    halted = safety.enforce and failures is not None and failures.count >= safety.failure_threshold
+    halted = failures is not None and policy.safety.halts_after(failures.count)
     return failures if halted else None
 
 
