@@ -10,13 +10,14 @@ from tests.docs.reasons_page import rows
 
 README = PAGES[Path("README.md")]
 MEASUREMENTS = PAGES[Path("docs/reference/measurements.md")]
-ORDINARY, INCIDENTS = "Ordinary clusters", "Clusters with incidents"
+ORDINARY, BAD_IMAGE = "Ordinary clusters", "Clusters with a bad image"
 
 
 def simulated(heading: str, measure: str) -> list[str]:
     """Return a figure of the twin test for stock Karpenter, tuned Karpenter and noderotation."""
     text = MEASUREMENTS.split(f"\n### {heading}\n")[1].split("\n##")[0]
-    (row,) = (row for row in rows(text) if row[0].lower() == measure.lower())
+    # The tables of the medians and of the clusters come before the sums, which repeat some names.
+    row = next(row for row in rows(text) if row[0].lower() == measure.lower())
     # A cell such as "39, 1" counts the better and the worse clusters.
     ours, stock, tuned = (cell for cell in row[1:] if ", " not in cell)
     return [stock, tuned, ours]
@@ -34,7 +35,7 @@ def test_the_table_is_short_and_was_measured() -> None:
     shown = rows(re.sub(r" \(median\)", "", section(README, "Results")))
     assert 0 < len(shown) <= 6
     for clusters, label, *figures in shown:
-        heading = ORDINARY if "ordinary" in clusters else INCIDENTS
+        heading = ORDINARY if "ordinary" in clusters else BAD_IMAGE
         measure = label.removeprefix("Clusters with ").replace("`", "")
         assert figures == simulated(heading, measure), label
 
@@ -50,11 +51,11 @@ def test_evaluate_quotes_the_comparison_with_tuned_karpenter() -> None:
         (ORDINARY, "Hours until all nodes have a new image", "{ours} hours, against {tuned} "),
         (ORDINARY, "Seconds of outage", "from {tuned} seconds to {ours}."),
         (
-            INCIDENTS,
+            BAD_IMAGE,
             "A page while nothing was down",
             "{ours} paged while nothing was down, against {tuned}.",
         ),
-        (INCIDENTS, "Over an hour of outage", "outage ({ours} against {tuned})"),
+        (BAD_IMAGE, "Over an hour of outage", "outage ({ours} against {tuned})"),
     ):
         _, tuned, ours = simulated(heading, measure)
         assert phrase.format(ours=ours, tuned=tuned) in text
@@ -66,9 +67,9 @@ def test_the_readme_counts_the_clusters_in_which_a_workload_fared_worse() -> Non
         r"worse off with noderotation in (\d+) clusters?, against either", measured
     )
     ((stock, tuned),) = re.findall(
-        r"in (\d+) clusters\*\*, and than with tuned Karpenter in (\d+)", measured
+        r"in (\d+) clusters?\*\*, and than with tuned Karpenter in (\d+)", measured
     )
     assert re.findall(
-        r"in (\d+) ordinary clusters?, and in (\d+) with incidents \((\d+) and (\d+) against",
+        r"in (\d+) ordinary clusters?, and in (\d+) with a bad image \((\d+) and (\d+) against",
         " ".join(README.split()),
     ) == [(ordinary, stock, ordinary, tuned)]
