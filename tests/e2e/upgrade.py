@@ -116,7 +116,7 @@ def _suggest(plane: ControlPlane, installation: Installation) -> str:
         text=True,
         check=False,
     )
-    assert "Running `noderotation doctor`" in done.stdout, done.stdout + done.stderr
+    assert "Waiting for noderotation and testing it" in done.stdout, done.stdout + done.stderr
     return done.stdout
 
 
@@ -142,7 +142,8 @@ def _assert_only_the_weekly_pause_is_gone(plane: ControlPlane, history: Recorder
     (claim,) = world.claims()
     assert has_condition(world.claim(claim), "Drifted")
     assert _disruption(plane).of_user == ({"nodes": "10%"},)
-    assert _purposes(plane) == ["drift"]
+    # The other NodePools have rotated nodes within the last hour.
+    assert _purposes(plane) == ["drift", "pause"]
     history.catch_up("NodePool", fields=f"metadata.name={SUGGESTED}")
     versions = (e.object for e in history.changes if e.kind == "NodePool" and e.name == SUGGESTED)
     held = [parse_nodepool(each).drift_is_held for each in versions]
