@@ -1,9 +1,9 @@
 """ReplicaSets: as many Pods as they ask for.
 
-Owns the count, the choice of who goes first, and the status. Pods belong by their owner reference
-alone; adopting and releasing by labels isn't modelled. Seen in Kubernetes v1.36.3
-``pkg/controller/replicaset/replica_set.go`` (manageReplicas), ``replica_set_utils.go``
-(calculateStatus), ``pkg/controller/controller_utils.go`` (ActivePodsWithRanks).
+Owns the count, the choice of who goes first, and the status. A ReplicaSet releases a Pod whose labels it no
+longer selects, and adopts a Pod without a controller that it selects. Seen in Kubernetes v1.36.3
+``pkg/controller/replicaset/replica_set.go`` (manageReplicas), ``replica_set_utils.go`` (calculateStatus),
+``pkg/controller/controller_utils.go`` (ActivePodsWithRanks) and ``controller_ref_manager.go`` (ClaimObject).
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from noderotation.simulator.cluster.controllers.podfacts import (
     is_ready,
     phase_of,
 )
-from noderotation.simulator.cluster.controllers.template import pod_from
+from noderotation.simulator.cluster.controllers.template import owner_reference, pod_from
 from noderotation.simulator.cluster.objects import (
     annotations_of,
     controller_ref,
@@ -36,9 +36,11 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
     uid_of,
 )
+from noderotation.simulator.cluster.scheduling.podselector import pod_selector
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import PODS, REPLICASETS
+from noderotation.simulator.cluster.store.patching import MERGE_PATCH
 
 if TYPE_CHECKING:
     from noderotation.simulator.cluster.errors import ApiError
@@ -56,6 +58,7 @@ class ReplicaSets(NamespacedController):
 
     @override
     def reconcile_namespace(self, namespace: str, now: datetime) -> None:
+        self._claim_pods(namespace)
         owned: dict[str, list[Obj]] = {}
         for pod in self.store.all(PODS, namespace):
             owner = controller_ref(pod)
@@ -63,6 +66,31 @@ class ReplicaSets(NamespacedController):
                 owned.setdefault(owner["uid"], []).append(pod)
         for replica_set in self.store.all(REPLICASETS, namespace):
             self._sync(replica_set, owned.get(uid_of(replica_set), []), now)
+
+    def _claim_pods(self, namespace: str) -> None:
+        """Release and adopt the namespace's active Pods by their labels."""
+        replica_sets = {
+            uid_of(each): each
+            for each in self.store.all(REPLICASETS, namespace)
+            if not is_terminating(each)
+        }
+        for pod in filter(is_active, self.store.all(PODS, namespace)):
+            references = metadata_of(pod).get("ownerReferences") or []
+            reference = controller_ref(pod)
+            if reference is None:
+                adopter = next(
+                    (each for each in replica_sets.values() if _selects(each, pod)), None
+                )
+                if adopter is not None:
+                    self._set_owners(pod, [*references, owner_reference(adopter)])
+            elif reference["uid"] in replica_sets and not _selects(
+                replica_sets[reference["uid"]], pod
+            ):
+                self._set_owners(pod, [each for each in references if each != reference])
+
+    def _set_owners(self, pod: Obj, references: list[Obj]) -> None:
+        patch = {"metadata": {"ownerReferences": references or None}}
+        self.store.patch(PODS, namespace_of(pod), name_of(pod), patch, MERGE_PATCH)
 
     def _sync(self, replica_set: Obj, pods: Sequence[Obj], now: datetime) -> None:
         active = [pod for pod in pods if is_active(pod)]
@@ -102,6 +130,11 @@ class ReplicaSets(NamespacedController):
 
     def _create(self, replica_set: Obj) -> None:
         self.store.create(PODS, pod_from(replica_set))
+
+
+def _selects(replica_set: Obj, pod: Obj) -> bool:
+    selector = pod_selector({"labelSelector": replica_set["spec"].get("selector")}, {})
+    return selector is not None and selector.matches(labels_of(pod))
 
 
 def by_worth(pods: Sequence[Obj]) -> list[Obj]:
