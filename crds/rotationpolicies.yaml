@@ -759,6 +759,14 @@ spec:
                             type: string
                             maxLength: 4096
                             pattern: ^\s*\S[\s\S]*$
+                    detachPods:
+                      description: >-
+                        If true, a PodDisruptionBudget that allows no eviction does not block the Pods of a
+                        Deployment. noderotation takes one Pod out of its ReplicaSet, which starts an extra
+                        Pod, and evicts the old Pod when the PodDisruptionBudget allows that. This works
+                        with the strategy MoveFirst, and for the dead Pods of a repair. It needs the
+                        ClusterRole noderotation-hooks-detach-pods. The default is false.
+                      type: boolean
                     operatorManagedBudgets:
                       description: >-
                         Normally, noderotation postpones a rotation while a PodDisruptionBudget allows no

@@ -1,6 +1,6 @@
 # The recommended policy. It rotates the nodes of the NodePools labelled workload=api on three nights a week.
 # It needs the settings in nodepool.yaml, and an install with the Helm value recommended=true, which allows
-# MoveFirst and manageBudgets, and adds the graceful drain.
+# MoveFirst, manageBudgets and detachPods, and adds the graceful drain.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:
@@ -33,6 +33,9 @@ spec:
     deadline: 120h
     # After you pin a good image, the nodes that keep a workload down are replaced at any hour.
     repairOutsideWindows: true
+  safety:
+    # A Deployment whose PodDisruptionBudget allows no eviction gets an extra Pod, and then moves.
+    detachPods: true
   surge:
     # A tenth of the nodes are rotated at once, with at most a tenth of each Deployment's Pods.
     parallelism: "10%"

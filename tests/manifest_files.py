@@ -42,6 +42,7 @@ ALL = list(objects_of(MANIFESTS))
 DRAIN = list(objects_of(MANIFESTS / "drain"))
 MOVE_FIRST = list(objects_of(OVERLAYS / "move-first"))
 MANAGE_BUDGETS = list(objects_of(OVERLAYS / "manage-budgets"))
+DETACH_PODS = list(objects_of(OVERLAYS / "detach-pods"))
 BY_IDENTITY = {identity(thing): thing for thing in (*ALL, *DRAIN)}
 
 

@@ -258,7 +258,7 @@ def test_every_custom_resource_definition_is_brought_along() -> None:
 def test_no_kustomization_sets_a_namespace_for_all() -> None:
     # It would move the Events role out of `default`, where alone the API server takes these Events.
     folders = [path.parent for path in MANIFESTS.rglob("kustomization.yaml")]
-    assert len(folders) == 16
+    assert len(folders) == 17
     assert not [folder for folder in folders if "namespace" in kustomization(folder)]
 
 

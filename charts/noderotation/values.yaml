@@ -1,6 +1,7 @@
 # If true, the chart installs the recommended set-up (docs/install.md). It then treats moveFirst.enabled,
-# manageBudgets.enabled, drain.enabled and drain.protectLastReplica as true. If the cluster has no cert-manager, the
-# chart generates the webhook's certificate. For only a part of that set-up, leave this false and set those values.
+# manageBudgets.enabled, detachPods.enabled, drain.enabled and drain.protectLastReplica as true. If the cluster has no
+# cert-manager, the chart generates the webhook's certificate. For only a part of that set-up, leave this false and set
+# those values.
 recommended: false
 
 image:
@@ -48,6 +49,11 @@ moveFirst:
 
 manageBudgets:
   # If true, the hook server may patch NodePools, which a RotationPolicy with `manageBudgets: true` needs
+  # (docs/reference/security.md). The chart also grants this permission if one of the `policies` above has that field.
+  enabled: false
+
+detachPods:
+  # If true, the hook server may patch Pods, which a RotationPolicy with `safety.detachPods: true` needs
   # (docs/reference/security.md). The chart also grants this permission if one of the `policies` above has that field.
   enabled: false
 

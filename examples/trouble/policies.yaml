@@ -14,6 +14,7 @@ spec:
   rotateDrifted: true
   manageBudgets: true
   drift: {soak: 20h, deadline: 120h, repairOutsideWindows: true}
+  safety: {detachPods: true}
   surge:
     parallelism: "10%"
     maxUnavailable: "10%"

@@ -18,6 +18,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final, TypeAlias
 
+from hooks.cluster.detaching import detach_patch, restore_patch
 from hooks.cluster.errors import (
     DENIAL_STATUSES,
     ClusterError,
@@ -35,10 +36,11 @@ from hooks.cluster.restarts import find_restarts
 from hooks.cluster.verbs import Api
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim
-from hooks.rotation.checks.may_write.dead_pods import may_evict_dead_pod
+from hooks.rotation.checks.may_write.dead_pods import may_evict_dead_pod, policy_detaches
 from hooks.rotation.checks.may_write.guards import claim_guard, delete_guard
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
 from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
     CloseNode,
@@ -53,6 +55,7 @@ from hooks.rotation.model.writes import (
     ProtectNode,
     RefusedWrite,
     ReopenNode,
+    RestorePod,
     UndoRestarts,
     UnprotectNode,
     Write,
@@ -142,7 +145,7 @@ class Applier:
                 # The response omits the Pod, so Metacontroller deletes it if this call fails.
                 with suppress(ClusterError):
                     self._api.briefly(_PLACEHOLDER_TIMEOUT).delete_pod(namespace, name, uid=uid)
-            case EvictPods() | EvictDeadPod() | UndoRestarts():
+            case EvictPods() | EvictDeadPod() | UndoRestarts() | RestorePod():
                 return self._stop_pods(write)
             case DeleteUnusedClaim():
                 self._delete_unused_claim(write)
@@ -150,12 +153,16 @@ class Applier:
                 self._recorder.record(write)
         return None
 
-    def _stop_pods(self, write: EvictPods | EvictDeadPod | UndoRestarts) -> Reason | None:
+    def _stop_pods(
+        self, write: EvictPods | EvictDeadPod | UndoRestarts | RestorePod
+    ) -> Reason | None:
         match write:
             case EvictPods():
                 return self._evict_pods(write)
             case UndoRestarts():
                 return self._undo_restarts(write)
+            case RestorePod():
+                return self._restore_pod(write)
             case EvictDeadPod():
                 self._evict_dead_pod(write)
                 return None
@@ -251,12 +258,13 @@ class Applier:
 
     def _evict_pods(self, write: EvictPods) -> Reason | None:
         evicted = 0
-        for namespace, name, uid, was_ready in write.pods:
+        for namespace, name, uid, was_ready, detach in write.pods:
             claim = self._reader.claim(write.claim)
             refusal = eviction_guard(write, self._reader.pool(write.pool), claim)
             if refusal is not None or claim is None:
                 return refusal
-            pod = parse_optional(parse_pod, f"Pod {name}", self._api.get_pod(namespace, name))
+            obj = self._api.get_pod(namespace, name)
+            pod = parse_optional(parse_pod, f"Pod {name}", obj)
             # The Pods were counted with this one as it was, so no sibling may go in its place.
             if pod is None or not may_evict(write, claim.node_name, uid, pod):
                 return None
@@ -264,8 +272,7 @@ class Applier:
             if pod.ready and not was_ready:
                 return None
             try:
-                with _writing("create", "an Eviction for Pod", pod.key):
-                    denial = self._api.evict_pod(namespace, name, uid=uid)
+                denial = self._detach(obj) if obj and detach else self._evict(pod)
             except Unavailable:
                 # The eviction may have happened. A broken webhook must not hold up the other workloads.
                 self.evicted.add(uid)
@@ -277,14 +284,57 @@ class Applier:
                 break
         return None
 
+    def _evict(self, pod: Pod) -> str:
+        """Evict the Pod. Return why that was denied, or "" if it was accepted."""
+        with _writing("create", "an Eviction for Pod", pod.key):
+            return self._api.evict_pod(pod.namespace, pod.name, uid=pod.uid)
+
+    def _detach(self, obj: Json) -> str:
+        """Detach the Pod. It counts as gone even after a conflict, which another sync's detach can cause."""
+        if operations := detach_patch(self._api.get_one, obj):
+            with suppress(Conflict):
+                self._patch_pod(obj, operations)
+        return ""
+
+    def _restore_pod(self, write: RestorePod) -> Reason | None:
+        for _ in range(MAX_PATCH_ATTEMPTS):
+            obj = self._api.get_pod(write.namespace, write.name)
+            pod = parse_optional(parse_pod, f"Pod {write.name}", obj)
+            if obj is None or pod is None or not pod.detached or pod.deleting:
+                return None
+            operations = restore_patch(self._api.get_one, obj)
+            if not operations:
+                self._evict(pod)
+                return None
+            try:
+                self._patch_pod(obj, operations)
+            except Conflict:
+                continue
+            except _DeniedError:
+                self._evict(pod)
+                raise
+            return None
+        return Reason.CONFLICT
+
+    def _patch_pod(self, obj: Json, operations: Sequence[Json]) -> None:
+        namespace, name = obj["metadata"]["namespace"], obj["metadata"]["name"]
+        with suppress(NotFound), _writing("patch", "Pod", f"{namespace}/{name}"):
+            self._api.patch_pod(namespace, name, operations)
+
     def _evict_dead_pod(self, write: EvictDeadPod) -> None:
         # A later sync finds the Pod again, and no rotation should wait for it.
         with suppress(ClusterError):
             found = self._api.get_pod(write.namespace, write.name)
             pod = parse_optional(parse_pod, f"Pod {write.name}", found)
-            if may_evict_dead_pod(self._reader, write, pod):
-                self._recorder.record_best_effort((write.event,))
-                self.evicted.add(write.uid)
+            if found is None or not may_evict_dead_pod(self._reader, write, pod):
+                return
+            if write.detach and not policy_detaches(self._reader, write, self._reader.policies()):
+                return
+            self._recorder.record_best_effort((write.event,))
+            self.evicted.add(write.uid)
+            if write.detach:
+                self._detach(found)
+            else:
                 self._api.evict_pod(write.namespace, write.name, uid=write.uid)
 
     def _undo_restarts(self, write: UndoRestarts) -> Reason | None:

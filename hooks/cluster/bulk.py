@@ -81,15 +81,20 @@ class BulkEditor:
         return self.list_where(kind, lambda item: has_any_key(item, keys), namespace)
 
     def list_where(
-        self, kind: Kind, is_wanted: Callable[[Json], bool], namespace: str | None = None
+        self,
+        kind: Kind,
+        is_wanted: Callable[[Json], bool],
+        namespace: str | None = None,
+        labels: str = "",
     ) -> list[Json] | None:
-        """Return the objects of a kind for which ``is_wanted`` is true.
+        """Return the objects of a kind that match the selector ``labels``, and for which ``is_wanted`` holds.
 
         Return an empty list if the kind is a custom resource whose CRD is not installed. If listing
         fails for another reason, record the failure and return None.
         """
+        query = {**_SMALL_PAGES, "labelSelector": labels} if labels else _SMALL_PAGES
         try:
-            items = self.connection.items(kind.resource.collection_path(namespace), _SMALL_PAGES)
+            items = self.connection.items(kind.resource.collection_path(namespace), query)
             return [item for item in items if is_wanted(item)]
         except ClusterError as error:
             if kind.custom and isinstance(error, NotServed):
@@ -167,8 +172,8 @@ def _changed_keys(ops: list[Json]) -> tuple[str, ...]:
     for op in ops:
         if op["op"] == "test":
             continue
-        # A path is /metadata/annotations/KEY, /metadata/labels/KEY, or begins with /spec/FIELD.
+        # A path is /metadata/annotations/KEY, /metadata/labels/KEY, or names a field in its second part.
         path = op["path"].split("/")
-        key = path[2] if op["path"].startswith("/spec/") else path[-1]
+        key = path[2] if op["path"].startswith(("/spec/", "/metadata/owner")) else path[-1]
         keys.append(key.replace("~1", "/").replace("~0", "~"))
     return tuple(dict.fromkeys(keys))

@@ -14,6 +14,7 @@ from hooks.rotation.model.pods import Controller
 from hooks.rotation.model.writes import (
     DeleteRotatedClaim,
     DeleteUnusedClaim,
+    RestorePod,
     UndoRestarts,
     Write,
 )
@@ -62,7 +63,8 @@ class SharedLists:
     def forget_before(self, writes: Sequence[Write]) -> None:
         """Drop everything if one of ``writes`` deletes a NodeClaim or a rollout, which changes Pods."""
         if any(
-            isinstance(w, DeleteRotatedClaim | DeleteUnusedClaim | UndoRestarts) for w in writes
+            isinstance(w, DeleteRotatedClaim | DeleteUnusedClaim | UndoRestarts | RestorePod)
+            for w in writes
         ):
             self._results.clear()
             self._controllers.clear()

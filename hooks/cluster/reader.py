@@ -16,8 +16,10 @@ from typing import Final, TypeVar
 
 from hooks import names
 from hooks.cluster import resources
+from hooks.cluster.detaching import detach_patch
 from hooks.cluster.errors import (
     DENIAL_STATUSES,
+    Conflict,
     NotFound,
     NotServed,
     OutOfTime,
@@ -46,6 +48,7 @@ from hooks.protocol.core import (
 from hooks.protocol.karpenter import parse_listed_nodeclaim, parse_nodeclaim, parse_nodepool
 from hooks.protocol.pod_events import parse_pod_events
 from hooks.protocol.policy import parse_policy
+from hooks.protocol.quotas import parse_quota
 from hooks.protocol.services import parse_endpoint_nodes, parse_service
 from hooks.protocol.storage import (
     is_single_node_claim,
@@ -55,11 +58,12 @@ from hooks.protocol.storage import (
 )
 from hooks.protocol.sync_errors import parse_rejection
 from hooks.rotation.model.closing import Closing, Purpose
+from hooks.rotation.model.detach_check import MISSING_PERMISSION, describe_denial
 from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import OtherPool
-from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, PodEvent, Volume
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, PodEvent, Quota, Volume
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
@@ -137,6 +141,11 @@ class ApiReader:
         """Return the Services of a namespace."""
         query = ListQuery(resources.SERVICES, WHOLE_LIST_LIMIT, namespace)
         return self._list(parse_service, "a Service", query)
+
+    def quotas(self, namespace: str) -> tuple[Quota, ...]:
+        """Return the ResourceQuotas of a namespace, or none if RBAC forbids listing them."""
+        query = ListQuery(resources.RESOURCEQUOTAS, LIST_LIMIT, namespace)
+        return if_allowed(lambda: self._list(parse_quota, "a ResourceQuota", query)) or ()
 
     def endpoint_nodes(self, namespace: str, service: str) -> frozenset[str]:
         """Return the names of the Nodes on which the Service has a Ready endpoint."""
@@ -305,6 +314,20 @@ class ApiReader:
         except Unavailable as error:
             # A webhook that cannot be reached fails the eviction with HTTP status 500.
             return str(error)
+
+    def detach_denial(self, pod: Pod) -> str:
+        """Return why a dry run cannot detach the Pod, as a clause that follows "because", or ""."""
+        obj = self.api.get_pod(pod.namespace, pod.name)
+        # The permission is checked before the API server finds that a Pod does not exist.
+        operations = [] if obj is None else detach_patch(self.api.get_one, obj)
+        try:
+            with suppress(NotFound, Conflict):
+                self.api.patch_pod(pod.namespace, pod.name, operations, dry_run=True)
+        except Refused as refused:
+            if refused.status not in DENIAL_STATUSES:
+                raise
+            return MISSING_PERMISSION if refused.is_by_rbac else describe_denial(refused.message)
+        return ""
 
     def move_refusals(self, node: str) -> MoveRefusals:
         """Return how the API server responds to dry runs of an eviction and of a taint on the named Node."""

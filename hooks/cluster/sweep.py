@@ -19,6 +19,7 @@ from typing import Final
 from hooks import names
 from hooks.cluster.bulk import BulkEditor, Change, Failure, Kind, has_any_key
 from hooks.cluster.connection import Connection
+from hooks.cluster.detaching import restore_patch
 from hooks.cluster.errors import ClusterError, MalformedObject, NotFound, NotServed
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, build_node_patch, build_patch
@@ -35,7 +36,7 @@ from hooks.cluster.resources import (
 from hooks.cluster.responses import Json
 from hooks.cluster.restarts import find_restarts
 from hooks.cluster.verbs import ApiClient
-from hooks.protocol.core import parse_node
+from hooks.protocol.core import parse_node, parse_pod_leniently
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.cleanup.orphans import is_orphaned_claim
@@ -44,6 +45,7 @@ from hooks.rotation.cleanup.sweep import (
     POOL_KEYS,
     RotationMarker,
     is_left_closed,
+    is_left_detached,
     is_stale,
     marker_of,
 )
@@ -111,6 +113,7 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
     # retried, because an object that has changed since the listing is in use.
     editor = BulkEditor(connection.within(connection.clock() + STARTUP_SWEEP_TIMEOUT), attempts=1)
     pods = editor.list_with_keys(POD, MARKER_KEYS, namespace) or []
+    detached = _list_detached(editor)
     nodes = editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []
     claims = editor.list_with_keys(NODECLAIM, (names.STATE,)) or []
     # A rotation is active if a NodePool's `active-rotation` annotation names the old NodeClaim.
@@ -127,6 +130,9 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
         # the same Pod name for its own placeholder Pod.
         if _is_from_go_controller(pod) or is_stale(_placeholder_mark(pod), pools):
             _delete_placeholder(editor, pod)
+    for pod in detached:
+        if is_left_detached(parse_pod_leniently(pod), pools):
+            _restore(editor, pod)
     left_closed = _find_left_closed(editor, nodes)
     for node in nodes:
         reopen = node["metadata"]["name"] in left_closed
@@ -139,14 +145,16 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
 def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> SweepResult:
     """Prepare for an uninstall by removing noderotation's annotations, labels, cordons, taints and Pods.
 
-    The Pods are the placeholders in ``namespace``. Raise ControllerStillInstalled if noderotation's
-    DecoratorController exists, unless ``dry_run`` is set.
+    The Pods are the placeholders in ``namespace``. Detached Pods are given back to their ReplicaSets. Raise
+    ControllerStillInstalled if noderotation's DecoratorController exists, unless ``dry_run`` is set.
     """
     editor = _uninstall_editor(connection, names.DECORATOR_CONTROLLER, dry_run=dry_run)
     # Clean the NodePools first, each with a single patch.
     _remove_annotations(editor, NODEPOOL, POOL_KEYS)
     for pod in editor.list_with_keys(POD, MARKER_KEYS, namespace) or []:
         _delete_placeholder(editor, pod)
+    for pod in _list_detached(editor):
+        _restore(editor, pod)
     for node in editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []:
         editor.patch(NODE, node, lambda obj: _and_reopen(obj, _unprotect_patch(obj)))
     claims = editor.list_with_keys(NODECLAIM, CLAIM_KEYS) or []
@@ -223,6 +231,29 @@ def _result(editor: BulkEditor) -> SweepResult:
 def _delete_placeholder(editor: BulkEditor, pod: Json) -> None:
     if not pod["metadata"].get("deletionTimestamp"):
         editor.delete(POD, pod)
+
+
+def _list_detached(editor: BulkEditor) -> list[Json]:
+    def is_detached(obj: Json) -> bool:
+        pod = parse_pod_leniently(obj)
+        return pod.detached and not pod.deleting
+
+    return editor.list_where(POD, is_detached, labels=names.DETACHED) or []
+
+
+def _restore(editor: BulkEditor, obj: Json) -> None:
+    """Give a detached Pod back to its ReplicaSet, or evict the Pod if that ReplicaSet is gone."""
+    api = ApiClient(editor.connection)
+    pod = parse_pod_leniently(obj)
+    try:
+        if restore_patch(api.get_one, obj):
+            editor.patch(POD, obj, partial(restore_patch, api.get_one))
+        elif denial := api.evict_pod(pod.namespace, pod.name, uid=pod.uid, dry_run=editor.dry_run):
+            editor.failures.append(Failure(POD.name, pod.name, denial, pod.namespace))
+        else:
+            editor.changes.append(Change(POD.name, pod.name, pod.namespace))
+    except ClusterError as error:
+        editor.failures.append(Failure(POD.name, pod.name, str(error), pod.namespace))
 
 
 def _parse_pools(editor: BulkEditor, objects: Sequence[Json]) -> list[Pool] | None:

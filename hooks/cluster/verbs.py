@@ -111,6 +111,11 @@ class Api(TimedApi, Protocol):
         Raise NotFound if the Node does not exist, and Conflict if a ``test`` operation fails.
         """
 
+    def patch_pod(
+        self, namespace: str, name: str, ops: Sequence[Json], *, dry_run: bool = False
+    ) -> Json:
+        """Apply a JSON Patch to a Pod. Raise Conflict if it has changed, or NotFound."""
+
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
         """Delete a NodeClaim, provided that its UID and resourceVersion match.
 
@@ -246,6 +251,14 @@ class ApiClient(BaseClient, Api):
         query = _DRY_RUN if dry_run else NO_QUERY
         with self.connection.count("patch", NODES):
             return self.connection.patch(NODES.object_path(name), ops, query=query)
+
+    @override
+    def patch_pod(
+        self, namespace: str, name: str, ops: Sequence[Json], *, dry_run: bool = False
+    ) -> Json:
+        query = _DRY_RUN if dry_run else NO_QUERY
+        with self.connection.count("patch", PODS):
+            return self.connection.patch(PODS.object_path(name, namespace), ops, query=query)
 
     @override
     def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:

@@ -46,6 +46,15 @@ def resolve_bounds(strategy: Strategy, replicas: int) -> Bounds | None:
     return Bounds(surge, 1 if surge == unavailable == 0 else unavailable)
 
 
+def why_no_surge(strategy: Strategy, replicas: int, *, paused: bool) -> str:
+    """Return why a Deployment's rollouts run no extra Pod, as a phrase that follows its name, or ""."""
+    if paused:
+        return "is paused"
+    if strategy.type != _ROLLING_UPDATE:
+        return f"has the strategy {strategy.type}"
+    return "" if _resolve(strategy.max_surge, replicas, up=True) else "has a maxSurge of 0"
+
+
 def find_obstacle(deployment: Deployment) -> Obstacle | None:
     """Return the Deployment field that prevents a zero-downtime rollout, or None if no field does."""
     if deployment.paused:

@@ -140,7 +140,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         owner=_describe_owner(_owners(meta.get("ownerReferences"))),
         replicas=1 if replicas is None else replicas,
         paused=bool(spec.get("paused")),
-        strategy=_strategy(spec.get("strategy")),
+        strategy=parse_strategy(spec.get("strategy")),
         template=_without_hash(template),
         pod_labels=labels,
         shares_node=_attracts_itself(pod_spec, meta["namespace"], labels),
@@ -228,7 +228,8 @@ def _last_restart(template: TemplateShape) -> Stamp:
     return _parse_timestamp(annotations.get(names.POD_TEMPLATE_RESTARTED_AT))
 
 
-def _strategy(shape: StrategyShape | None) -> Strategy:
+def parse_strategy(shape: StrategyShape | None) -> Strategy:
+    """Return a Deployment's ``spec.strategy``, with the default type if it has none."""
     strategy = shape or {}
     rolling = strategy.get("rollingUpdate") or {}
     return Strategy(

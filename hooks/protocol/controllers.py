@@ -6,7 +6,10 @@ from pydantic import StrictBool, StrictInt
 from typing_extensions import TypedDict
 
 from hooks import names
+from hooks.drain.rollout import why_no_surge
 from hooks.protocol import placement
+from hooks.protocol.apps import parse_strategy
+from hooks.protocol.apps_shapes import StrategyShape
 from hooks.protocol.common_fields import (
     ConditionDetail,
     OwnerShape,
@@ -58,6 +61,8 @@ class _Spec(TypedDict, total=False):
     parallelism: StrictInt | None
     completions: StrictInt | None
     suspend: StrictBool | None
+    paused: StrictBool | None
+    strategy: StrategyShape | None
 
 
 class _Status(TypedDict, total=False):
@@ -129,6 +134,9 @@ def parse_controller(kind: str, value: object) -> Controller:
         next_version=status.get("updateRevision") or "",
         first_ordinal=_first_ordinal(spec) if kind == "StatefulSet" else None,
         replaced_pod=_replaced_pod(shape["metadata"], status) if kind == "Deployment" else "",
+        forbids_surge=why_no_surge(
+            parse_strategy(spec.get("strategy")), wanted, paused=bool(spec.get("paused"))
+        ),
     )
 
 

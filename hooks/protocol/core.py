@@ -63,6 +63,8 @@ _NO_SCHEDULE: Final = "NoSchedule"
 _NODECLAIM: Final = "NodeClaim"
 _BUILTIN_API_VERSIONS: Final = frozenset({None, "apps/v1", "batch/v1"})
 _MAX_GRACE_SECONDS: Final = 10**9
+_MAX_GENERATED_PREFIX: Final = 58
+"""The length to which the API server cuts a ``generateName``."""
 
 
 def parse_node(value: object) -> Node:
@@ -134,6 +136,7 @@ def parse_pdb(value: object) -> Budget:
         stale=stale,
         labels=meta.get("labels") or {},
         opens_with_more_pods=not (allows_none or sync_failed or expects_none),
+        sync_failed=sync_failed,
         owner=next((f"{o['kind']} {o['name']}" for o in meta.get("ownerReferences") or ()), ""),
         created=parse_timestamp(meta.get("creationTimestamp")),
         written=_last_written(meta),
@@ -214,6 +217,10 @@ def pod_from(shape: PodShape) -> Pod:
     pod_level = spec.get("resources") or {}
     affinity = spec.get("affinity") or {}
     owner = _controller(meta.get("ownerReferences"))
+    replica_set = _replica_set_before_detach(meta)
+    if replica_set:
+        owner = {"kind": "ReplicaSet", "name": replica_set}
+        labels = {**labels, names.POD_TEMPLATE_HASH_LABEL: labels[names.DETACHED]}
     states = (
         *(status.get("initContainerStatuses") or ()),
         *(status.get("containerStatuses") or ()),
@@ -230,6 +237,7 @@ def pod_from(shape: PodShape) -> Pod:
         node_name=spec.get("nodeName") or "",
         controller_kind=owner["kind"],
         controller_name=owner["name"],
+        detached=bool(replica_set),
         created=parse_timestamp(meta.get("creationTimestamp")),
         mirror="mirror" in annotations,
         critical=spec.get("priorityClassName") in _CRITICAL_CLASSES,
@@ -290,6 +298,20 @@ def pod_from(shape: PodShape) -> Pod:
             for entry in status.get("conditions") or ()
         ),
     )
+
+
+def _replica_set_before_detach(meta: ObjectMeta) -> str:
+    """Return the name of the ReplicaSet that a detached Pod has come from, or "" for any other Pod."""
+    labels = meta.get("labels") or {}
+    if names.DETACHED not in labels or names.POD_TEMPLATE_HASH_LABEL in labels:
+        return ""
+    for owner in meta.get("ownerReferences") or ():
+        name = f"{owner['name']}-{labels[names.DETACHED]}"
+        # Anyone who may edit the Pod can set its labels and owners, but nobody can change its name.
+        is_origin = meta["name"].startswith(f"{name}-"[:_MAX_GENERATED_PREFIX])
+        if is_origin and owner["kind"] == names.DEPLOYMENT_KIND and not owner.get("controller"):
+            return name
+    return ""
 
 
 def _was_assigned_at_creation(shape: PodShape) -> bool:

@@ -245,6 +245,7 @@ def _safety(part: SafetySpec) -> Safety:
         canary_soak=default.canary_soak if soak is None else parse_duration(soak),
         failure_threshold=part.failure_threshold or default.failure_threshold,
         managed_budgets=None if budgets is None else _selector(budgets),
+        detaches=bool(part.detach_pods),
         hold_while=tuple(HoldQuery(each.name, each.query) for each in part.hold_while or ()),
     )
 

@@ -251,6 +251,7 @@ class SafetySpec(PolicyModel):
     operator_managed_budgets: LabelSelector | None = Field(
         default=None, alias="operatorManagedBudgets"
     )
+    detach_pods: bool | None = Field(default=None, alias="detachPods")
     hold_while: Annotated[list[HoldSpec], Field(max_length=MAX_HOLD_QUERIES)] | None = Field(
         default=None, alias="holdWhile"
     )

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from hooks.lazy import lazy
+from hooks.rotation.checks.may_move.detach import may_detach, may_detach_dead_pod
 from hooks.rotation.checks.may_move.failover import pods_kept_for_failover
 from hooks.rotation.checks.may_move.released_pods import released_dead_pods
 from hooks.rotation.checks.may_write.guards import is_dead, objection_to_drain, successor_refusal
@@ -22,6 +23,7 @@ from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.urgent import OVERTIME
+from hooks.rotation.move.detached import no_longer_needed
 from hooks.rotation.move.going_back import is_return_over
 from hooks.rotation.move.guard import is_return_recorded
 from hooks.rotation.move.lateness import with_outcome
@@ -199,11 +201,33 @@ class MovingRotation(GovernedRotation):
 
     @lazy
     def last_pods_to_evict(self) -> list[Pod]:
-        """The unready Pods that a complete move evicts, because Karpenter's drain would wait for them."""
+        """The detached Pods of a complete move, and the unready Pods that would block Karpenter's drain."""
         # If an admission policy refuses the evictions, the checks before the deletion decide in the end.
         if not self.is_complete or self.now - self.soak_ends > self.patience:
             return []
-        return released_dead_pods(self.reader, self.claim, self.now)
+        # Karpenter would launch a node for a detached Pod, although nothing replaces it.
+        on_old_node = self.reader.pods_on(self.claim.node_name)
+        detached = [pod for pod in on_old_node if pod.detached and not pod.deleting]
+        return detached + released_dead_pods(self.reader, self.claim, self.now)
+
+    @lazy
+    def pods_to_detach(self) -> frozenset[str]:
+        """The Pods that are detached when their turn comes, because their PDB refuses the eviction."""
+        pods = []
+        for each in self.workloads:
+            if each.record.has_failed:
+                failed = (verdict.pod for verdict in each.returnable)
+                pods += [p for p in failed if may_detach_dead_pod(self.reader, self.safety, p)]
+            # One extra Pod is enough for all Pods of the workload, and its rollouts may tolerate no more.
+            elif not each.detached and not each.missing:
+                pods += [p for p in each.to_move[:1] if may_detach(self.reader, self.safety, p)]
+        return frozenset(pod.key for pod in pods)
+
+    @property
+    def pods_to_restore(self) -> list[Pod]:
+        """The detached Pods that are given back to their ReplicaSets before the move ends."""
+        old_node = self.claim.node_name
+        return [p for each in self.workloads for p in no_longer_needed(self.reader, each, old_node)]
 
     @property
     def needs_next_round(self) -> bool:
@@ -211,7 +235,8 @@ class MovingRotation(GovernedRotation):
         # A Pod that has been refused on the node's last chance would be in every further round.
         is_done = all(each.is_done for each in self.workloads)
         is_due = self.move.has_next_round and is_done and self.is_complete
-        return is_due and not self.view.is_paused
+        has_detached = any(each.detached for each in self.workloads)
+        return is_due and not has_detached and not self.view.is_paused
 
     @lazy
     def last_objection(self) -> Objection | None:

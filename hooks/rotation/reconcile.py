@@ -44,6 +44,7 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.steps import drain, finish, move, move_end, rollback, rounds, surge, way_back
 from hooks.rotation.steps.start import begin, give_way
 from hooks.rotation.upkeep.closed_nodes import with_closed_nodes
+from hooks.rotation.upkeep.detach_check import review_detach_check
 from hooks.rotation.upkeep.drift import review_drift_probe
 from hooks.rotation.upkeep.move_permissions import review_permissions
 from hooks.rotation.upkeep.registration import record_registration
@@ -502,6 +503,7 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
         + review_drift_probe(view)
         + review_returns(view)
         + review_permissions(view)
+        + review_detach_check(view, decision)
         + review_urgent_request(view.obs)
         + review_repairs(view)
         + record_registration(view.obs)

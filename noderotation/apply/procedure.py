@@ -6,6 +6,7 @@ import signal
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 import click
@@ -32,10 +33,12 @@ from noderotation.apply.writer import Writer, require_unchanged
 from noderotation.console import print_text, print_verbatim, printable
 from noderotation.doctor.checks import DEFAULT_WAIT, run_checks
 from noderotation.doctor.installation import Installation
-from noderotation.doctor.permissions import lacks_budget_permission
+from noderotation.doctor.permissions import lacks_permission
 from noderotation.doctor.report import EXIT_FAILED, EXIT_INCOMPLETE, print_report, result_text
+from noderotation.doctor.required_permissions import HOOK_SERVER_FOR_BUDGETS, HOOK_SERVER_FOR_DETACH
 from noderotation.doctor.results import Status
 from noderotation.forecast.release import Release
+from noderotation.forecast.suggest.needs import Request
 from noderotation.forecast.suggest.suggestion import Suggestion
 from noderotation.forecast.wording import counted, named_pools
 from noderotation.inputs.access import Access, describe_target
@@ -113,10 +116,15 @@ def _cause_and_status(error: BaseException) -> tuple[str, int]:
     return f"Error: {str(error).rstrip('.')}.", EXIT_FAILED
 
 
-def may_manage_budgets(access: Access, release: Release | None) -> bool:
-    """Return whether the hook server may patch NodePools, as far as the user can find out."""
+def within_permissions(request: Request, access: Access, release: Release | None) -> Request:
+    """Return the request without what the hook server may not do, as far as the user can find out."""
     with access.connect() as cluster:
-        return not lacks_budget_permission(_installation(cluster, release))
+        installation = _installation(cluster, release)
+        return replace(
+            request,
+            may_manage_budgets=not lacks_permission(installation, HOOK_SERVER_FOR_BUDGETS),
+            may_detach_pods=not lacks_permission(installation, HOOK_SERVER_FOR_DETACH),
+        )
 
 
 def _installation(cluster: AdminClient, release: Release | None) -> Installation:

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
-from dataclasses import replace
 
 import click
 from click.core import ParameterSource
 
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.name_lists import format_name_list
-from noderotation.apply.procedure import Dialogue, apply_suggestion, may_manage_budgets
+from noderotation.apply.procedure import Dialogue, apply_suggestion, within_permissions
 from noderotation.console import to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
@@ -138,8 +137,7 @@ def command(*, source: Source, request: Request, yes: bool, everything: bool, ou
         cluster, now = read_snapshot(source)
         _check_pools(request, sorted(cluster.fleet.node_pools))
         if request.apply:
-            may_manage = may_manage_budgets(source, cluster.release)
-            request = replace(request, may_manage_budgets=may_manage)
+            request = within_permissions(request, source, cluster.release)
         result = suggest(cluster, now, request, progress)
     if request.apply:
         raise click.exceptions.Exit(apply_suggestion(result, source, Dialogue(not yes, everything)))

@@ -10,6 +10,7 @@ from hooks.cluster.errors import ClusterError
 from hooks.prometheus import Prometheus
 from noderotation.doctor import permissions, servers, versions
 from noderotation.doctor.descheduler import check_descheduler
+from noderotation.doctor.detached_pods import check_detached_pods
 from noderotation.doctor.dry_runs import check_dry_runs
 from noderotation.doctor.hold_queries import check_hold_queries
 from noderotation.doctor.hook_calls import check_hook_calls
@@ -41,6 +42,7 @@ def run_checks(
         yield from run(name, partial(check, installation))
     yield from check_protection(installation, pools)
     yield from check_dry_runs(installation, pools)
+    yield from run("detached-pods", partial(check_detached_pods, installation))
     yield from run("eviction-webhook", partial(check_webhook, installation))
     yield from run("descheduler", partial(check_descheduler, installation))
     yield from check_hold_queries(installation, prometheus)

@@ -14,11 +14,12 @@ from http import HTTPStatus
 from typing import Final
 
 from hooks import names
+from hooks.cluster.detaching import detach_patch
 from hooks.cluster.dry_run import DryRunResult
 from hooks.cluster.errors import DENIAL_STATUSES, ClusterError, Conflict, NotFound, Refused
 from hooks.cluster.parsing import parse_api_object, parse_named
 from hooks.cluster.patches import build_node_patch, build_patch
-from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, NODES, PODS
+from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, NODES, PODS, UNFINISHED, Resource
 from hooks.cluster.responses import Json
 from hooks.lazy import lazy
 from hooks.protocol.core import parse_node, parse_pod
@@ -46,7 +47,7 @@ from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod
 from hooks.rotation.successor.taints import placeholder_tolerations
 from hooks.sync.observe import rotation_settings
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
-from noderotation.doctor.permissions import MOVE_FIRST_PARTS
+from noderotation.doctor.permissions import DETACH_PARTS, MOVE_FIRST_PARTS
 from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
 from noderotation.doctor.workloads import find
 
@@ -76,6 +77,7 @@ def check_dry_runs(installation: Installation, wanted: Sequence[str]) -> Iterato
         yield from run("pre-pull", trial.create_pre_pull_pod, name)
         yield from run("move-eviction", trial.evict_pod, name)
         yield from run("move-taint", trial.taint_node, name)
+        yield from run("move-detach", trial.detach_pod, name)
         yield from run("nodeclaim-delete", trial.delete_nodeclaim, name)
 
 
@@ -379,6 +381,32 @@ class _Trial:
             f"Allow {user} to taint and label Nodes, in RBAC and in the policy that the refusal "
             "names. The strategy MoveFirst needs the taint to send a failed Pod back to the old node.",
         )
+
+    def detach_pod(self) -> Outcome | None:
+        """Try to take a Deployment's Pod out of its ReplicaSet, if the policy has ``detachPods``."""
+        if not self._policy.safety.detaches:
+            return None
+        client = self.installation.client
+
+        def get(kind: Resource, name: str, namespace: str) -> Json | None:
+            return find(client, kind.object_path(name, namespace))
+
+        fields = f"spec.nodeName={self._sample.node.name},{UNFINISHED}"
+        pods = client.first(
+            PODS.collection_path(), 1, labels=names.POD_TEMPLATE_HASH_LABEL, fields=fields
+        )
+        # The check of the permissions has to do if the node runs no Deployment.
+        if not pods or not (patch := detach_patch(get, pods[0])):
+            return None
+        name, namespace = pods[0]["metadata"]["name"], pods[0]["metadata"]["namespace"]
+        result = self._patch(PODS.object_path(name, namespace), patch)
+        fix = (
+            f"Allow {self._hook_user} to change the labels and the ownerReferences of Pods, in the policy"
+            " that the refusal names."
+        )
+        if isinstance(result.error, Refused) and result.error.is_by_rbac:
+            fix = self.installation.advice(*DETACH_PARTS)
+        return _judge(result, f"the patch that detaches the Pod {namespace}/{name}", fix)
 
     def delete_nodeclaim(self) -> Outcome:
         """Try the delete that makes Karpenter drain a node."""

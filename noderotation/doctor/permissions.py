@@ -22,6 +22,7 @@ from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, wa
 MOVE_FIRST_PARTS: Final = ("moveFirst.enabled=true", "manifests/overlays/move-first")
 """The chart value and the folder of manifests that allow the hook server to evict Pods."""
 _BUDGETS_PARTS: Final = ("manageBudgets.enabled=true", "manifests/overlays/manage-budgets")
+DETACH_PARTS: Final = ("detachPods.enabled=true", "manifests/overlays/detach-pods")
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 
 
@@ -38,14 +39,17 @@ def check_hook_server(installation: Installation, *, moves: bool = False) -> Out
     if any(policy.manage_budgets for policy in policies):
         needed += required.HOOK_SERVER_FOR_BUDGETS
         files += " and manifests/overlays/manage-budgets"
+    if any(policy.safety.detaches for policy in policies):
+        needed += required.HOOK_SERVER_FOR_DETACH
+        files += " and manifests/overlays/detach-pods"
     return _review(installation, installation.require_hook_server().user, needed, files)
 
 
-def lacks_budget_permission(installation: Installation) -> bool:
-    """Return whether the hook server is known to lack the permission that ``manageBudgets`` needs."""
+def lacks_permission(installation: Installation, needed: Iterable[Permission]) -> bool:
+    """Return whether the hook server is known to lack one of the permissions."""
     try:
         user = installation.require_hook_server().user
-        answers = [_ask(installation, user, one) for one in required.HOOK_SERVER_FOR_BUDGETS]
+        answers = [_ask(installation, user, one) for one in needed]
     except (CannotCheck, ReadError):
         return False
     return not all(answer.get("allowed") for answer in answers)
@@ -108,6 +112,8 @@ def _review(
         fix = f"The strategy MoveFirst needs that. {installation.advice(*MOVE_FIRST_PARTS)}"
     if missing.keys() <= set(required.HOOK_SERVER_FOR_BUDGETS):
         fix = f"manageBudgets needs that. {installation.advice(*_BUDGETS_PARTS)}"
+    if DETACH_PARTS[1] in files and missing.keys() <= set(required.HOOK_SERVER_FOR_DETACH):
+        fix = f"safety.detachPods needs that. {installation.advice(*DETACH_PARTS)}"
     if not missing.keys().isdisjoint(required.METACONTROLLER_FOR_TOKEN):
         fix += " docs/reference/security.md describes how to run Metacontroller without access to Secrets."
     if missing.keys() <= required.OPTIONAL:

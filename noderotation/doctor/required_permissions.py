@@ -81,6 +81,8 @@ HOOK_SERVER_FOR_MOVES: Final = (*_rule("get", "", "pods"), *_rule("create", "", 
 """Needed only if a RotationPolicy has the strategy MoveFirst."""
 HOOK_SERVER_FOR_BUDGETS: Final = _rule("patch", _KARPENTER, "nodepools")
 """Needed only if a RotationPolicy has ``manageBudgets``."""
+HOOK_SERVER_FOR_DETACH: Final = (*_rule("patch", "", "pods"), *_rule("list", "", "resourcequotas"))
+"""Needed only if a RotationPolicy has ``safety.detachPods``."""
 EVICTION_SERVER: Final = (
     *_rule("get", "", "pods nodes persistentvolumeclaims"),
     *_rule("list patch", "", "pods"),

@@ -159,7 +159,7 @@ def build_check_report(
         if isinstance(policy, Policy):
             result.notes += map(Note, _timezone_notes(policy))
             result.notes += map(Note, _drift_notes(policy, now))
-            result.rows += [Row(finding, policy.name) for finding in _drift_findings(policy)]
+            result.rows += [Row(finding, policy.name) for finding in _ignored_settings(policy)]
             if policy.name not in used_policies:
                 result.rows += [
                     Row(finding, policy.name) for finding in policy_findings(policy, now)
@@ -265,7 +265,7 @@ def _timezone_notes(policy: Policy) -> Iterator[str]:
             yield f"In policy {policy.name}, the time zone {fixed_offset_hint(name)}"
 
 
-def _drift_findings(policy: Policy) -> Iterator[Finding]:
+def _ignored_settings(policy: Policy) -> Iterator[Finding]:
     is_set = policy.drift_soak or policy.drift_deadline or policy.repairs_outside_windows
     if is_set and not policy.rotate_drifted:
         yield warning(
@@ -273,6 +273,13 @@ def _drift_findings(policy: Policy) -> Iterator[Finding]:
             "spec.drift has no effect, because noderotation does not rotate Drifted nodes under this "
             "policy. Set rotateDrifted to true, or remove spec.drift.",
             "spec.drift",
+        )
+    if policy.safety.detaches and not (policy.move_first or policy.rotate_drifted):
+        yield warning(
+            ObjectCode.SETTING_IGNORED,
+            "spec.safety.detachPods has no effect, because only a move or a repair detaches a Pod. Set "
+            "strategy to MoveFirst, or remove the field.",
+            "spec.safety.detachPods",
         )
 
 

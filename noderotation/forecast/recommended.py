@@ -12,7 +12,7 @@ from types import MappingProxyType
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy, Safety
 from hooks.rotation.policy.windows import Windows, window_figures
 
 RECOMMENDED_POLICY: Final = replace(
@@ -25,6 +25,7 @@ RECOMMENDED_POLICY: Final = replace(
     drift_deadline=timedelta(hours=120),
     repairs_outside_windows=True,
     manage_budgets=True,
+    safety=Safety(detaches=True),
     parallelism_percent=10,
     unavailable_percent=10,
     # Karpenter then chooses the zone and the capacity type, as far as the Pods leave it the choice.
@@ -35,11 +36,12 @@ CHART_VALUES: Final = MappingProxyType(
     {
         "moveFirst.enabled": True,
         "manageBudgets.enabled": True,
+        "detachPods.enabled": True,
         "drain.enabled": True,
         "drain.protectLastReplica": True,
     }
 )
-"""The Helm values that allow moves and patches of NodePools, and that install the graceful drain."""
+"""The Helm values that allow moves and patches of NodePools and Pods, and that install the graceful drain."""
 _LONGEST_WAIT_FOR_SOAK: Final = timedelta(days=3, hours=1)
 """Three days, and the hour that the end of daylight saving time adds."""
 

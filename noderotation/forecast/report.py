@@ -9,6 +9,8 @@ from datetime import UTC, datetime, tzinfo
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.may_move.budgets import deployment_name
+from hooks.rotation.checks.may_move.detach import obstacle_of
 from hooks.rotation.disruption.protection import Gap
 from hooks.rotation.model.codes import Code, Finding, ObjectCode
 from hooks.rotation.model.durations import NEVER, format_human_duration
@@ -257,14 +259,18 @@ def _closing_notes(plan: PoolPlan) -> Iterator[Note]:
 
 def _dead_pod_notes(fleet: Fleet, plan: Plan) -> Iterator[Note]:
     """Yield a note about the PDBs that would keep a repair from evicting dead Pods."""
-    pools = [each for each in plan.pools if each.policy is not None and each.policy.repairs_by_day]
-    nodes = (claim.node_name for each in pools for claim in fleet.claims_of(each.pool.name))
-    keeping = {
-        budget.key
-        for pod in (pod for node in nodes for pod in fleet.pods_on(node))
-        for budget in fleet.pdbs_near((pod,))
-        if not budget.always_evicts_unhealthy and pdb_selects_pod(budget, pod)
-    }
+    keeping = set()
+    for each in plan.pools:
+        if each.policy is None or not each.policy.repairs_by_day:
+            continue
+        nodes = (claim.node_name for claim in fleet.claims_of(each.pool.name))
+        for pod in (pod for node in nodes for pod in fleet.pods_on(node)):
+            near = (pdb for pdb in fleet.pdbs_near((pod,)) if not pdb.always_evicts_unhealthy)
+            own = {pdb.key for pdb in near if pdb_selects_pod(pdb, pod)}
+            # A repair detaches a Deployment's dead Pod instead.
+            is_helped = own and each.policy.safety.detaches and deployment_name(pod)
+            if not is_helped or obstacle_of(fleet, pod):
+                keeping |= own
     if keeping:
         yield Note(
             f"Set unhealthyPodEvictionPolicy: AlwaysAllow in {named('PodDisruptionBudget', keeping)}."

@@ -164,6 +164,8 @@ def _needed_permissions(old: Policy, new: Policy) -> Iterator[str]:
         yield f"MoveFirst needs the Helm value moveFirst.enabled, {given}."
     if new.manage_budgets and not old.manage_budgets:
         yield f"manageBudgets needs the Helm value manageBudgets.enabled, {given}."
+    if new.safety.detaches and not old.safety.detaches:
+        yield f"safety.detachPods needs the Helm value detachPods.enabled, {given}."
 
 
 def _caveats(before: Report, after: Report, displaced: Sequence[DisplacedPod]) -> Iterator[str]:

@@ -103,7 +103,9 @@ def _policies(source: str, values: Json) -> Iterator[Document]:
 
 def sets_up_features(values: Json) -> bool:
     """Return whether the values have more than the policies that can matter to a forecast."""
-    return bool(values.keys() & {"recommended", "drain", "moveFirst", "manageBudgets"})
+    return bool(
+        values.keys() & {"recommended", "drain", "moveFirst", "manageBudgets", "detachPods"}
+    )
 
 
 def unmodelled_values(values: Json, fleet: Fleet) -> Iterator[str]:

@@ -16,7 +16,7 @@ from noderotation.forecast.model.comparison import pod_risks
 from noderotation.forecast.model.comparison.drain_effects import kills_job
 from noderotation.forecast.model.comparison.moves import Outage, PodMove
 from noderotation.forecast.model.engine import causes
-from noderotation.forecast.model.engine.move_in_window import with_advice_on_annotation
+from noderotation.forecast.model.engine.protected_pods import with_advice_on_protection
 from noderotation.forecast.model.plan.draining import UNBLOCK_ADVICE
 from noderotation.forecast.model.plan.obstacles import DRAIN_FORCED, SINGLE_REPLICA, drain_hint
 from noderotation.forecast.report import Report
@@ -179,16 +179,15 @@ def _unblock_advice(move: PodMove) -> str:
         return pod_risks.EXPLANATIONS[Reason.NO_SUCCESSOR_POSSIBLE][1]
     if replica.pod.do_not_disrupt and not replica.is_kept_from_moving_by_pdb:
         advice = "Remove the do-not-disrupt annotation from the Pod."
-        return with_advice_on_annotation(advice, move.drain.life.load, (replica.pod.key,))
+        return with_advice_on_protection(advice, move.drain.life.load, (replica.pod.key,))
     if len(replica.budgets) > 1:
         return "Change the PDBs' selectors so that only one matches the Pod."
     if replica.exhausted_budget:
         return "Repair the workload's Pods that are not Ready."
-    return (
-        "Change the PDB or the replicas to allow one eviction."
-        if replica.budgets
-        else UNBLOCK_ADVICE
-    )
+    if not replica.budgets:
+        return UNBLOCK_ADVICE
+    advice = "Change the PDB or the replicas to allow one eviction."
+    return with_advice_on_protection(advice, move.drain.life.load, (replica.pod.key,))
 
 
 def _late_nodes(report: Report) -> Iterator[Harm]:

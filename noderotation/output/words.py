@@ -520,7 +520,14 @@ def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
         if node.cause.code == Reason.JOB_RUNNING:
             outlook = f"The rotation waits for that, but only until {begins}."
     detail = causes.with_period(node.cause.detail)
-    return f"NodeClaim {node.claim} is blocked. {detail} {outlook}"
+    sentences = (
+        f"NodeClaim {node.claim} is blocked.",
+        detail,
+        node.missed_window,
+        outlook,
+        node.remedy,
+    )
+    return " ".join(filter(None, sentences))
 
 
 def zone_of(policy: Policy | None) -> tzinfo:

@@ -157,7 +157,7 @@ def test_a_second_sweep_has_nothing_to_do(cluster: StandIn, connection: Connecti
 
 def test_anchors_are_read_after_the_artifacts(cluster: StandIn, connection: Connection) -> None:
     sweep_stale(connection, NAMESPACE, NOW)
-    assert [seen.path for seen in cluster.seen[:4]] == [PODS, NODES, CLAIMS, POOLS]
+    assert [seen.path for seen in cluster.seen[:5]] == [PODS, "/api/v1/pods", NODES, CLAIMS, POOLS]
 
 
 def test_a_rotation_that_starts_in_between_is_not_swept(

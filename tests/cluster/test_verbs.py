@@ -59,6 +59,7 @@ def test_these_verbs_and_no_others() -> None:
         "patch_node",
         "patch_nodeclaim",
         "patch_nodepool",
+        "patch_pod",
         "patch_policy_status",
         "within",
     }

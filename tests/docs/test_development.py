@@ -44,7 +44,9 @@ def test_the_page_about_the_rotation_lists_every_annotation() -> None:
     text = section((DEVELOPMENT / "rotation.md").read_text(), "The state")
     documented = {
         names.PREFIX + key if "/" not in key else key
-        for cell in re.findall(r"^\| (?:Node|placeholder)[\w, ]* \| (.*?) \|", text, re.MULTILINE)
+        for cell in re.findall(
+            r"^\| (?:Node|Pod|placeholder)[\w, ]* \| (.*?) \|", text, re.MULTILINE
+        )
         for key in re.findall(r"`([\w./-]+)`", cell)
     }
     defined = {value for value in vars(names).values() if str(value).startswith(names.PREFIX)}

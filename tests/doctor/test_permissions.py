@@ -12,6 +12,7 @@ from noderotation.doctor import required_permissions as required
 from noderotation.doctor.required_permissions import Permission
 from tests.manifest_files import (
     ALL,
+    DETACH_PODS,
     DRAIN,
     EVICTION,
     HOOKS,
@@ -45,6 +46,7 @@ def granted(objects: list[Any], account: str) -> set[Permission]:
     [
         (required.HOOK_SERVER + required.HOOK_SERVER_FOR_MOVES, ALL + MOVE_FIRST, HOOKS),
         (required.HOOK_SERVER_FOR_BUDGETS, MANAGE_BUDGETS, HOOKS),
+        (required.HOOK_SERVER_FOR_DETACH, DETACH_PODS, HOOKS),
         (required.HOOK_SERVER_FOR_DRAIN, DRAIN, HOOKS),
         (required.EVICTION_SERVER, DRAIN, EVICTION),
         (

@@ -255,6 +255,8 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "placeholder",
         "placeholder_rejection",
         "eviction_denial",
+        "detach_denial",
+        "quotas",
         "move_refusals",
         "pod_events",
         "services",

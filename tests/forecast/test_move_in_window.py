@@ -18,6 +18,12 @@ BLOCKED = {"DrainCannotEnd", "DrainForced", "PodProtected"}
 CORDON = {"key": "node.kubernetes.io/unschedulable", "operator": "Exists"}
 ADVICE_TO_ADD = f'add the annotation {names.MOVE_IN_WINDOW}: "true"'
 ADVICE_ON_CONSOLIDATION = "To keep Karpenter's consolidation from restarting"
+STATEFULSET = {
+    "apiVersion": "apps/v1",
+    "kind": "StatefulSet",
+    "metadata": {"name": "db", "namespace": "shop"},
+    "spec": {"replicas": 1, "selector": {"matchLabels": {"app": "db"}}},
+}
 
 
 def database(annotations: Object, **spec: object) -> Object:
@@ -98,15 +104,25 @@ def test_a_protected_pod_is_advised_to_move_in_a_window(flags: str, grace: str |
     assert ADVICE_TO_ADD in prose(f"plan --for 3d {flags}", *world).replace('\\"', '"')
 
 
+@EITHER_GRACE
+@pytest.mark.parametrize("annotations", [{}, PROTECTED], ids=["PDB", "PDB and do-not-disrupt"])
+def test_a_single_statefulset_under_a_closed_pdb_is_advised_to_use_the_annotations(
+    annotations: Object, grace: str | None
+) -> None:
+    world = (MOVE_FIRST, pool(), node("a", "40h", grace=grace), *PROVEN)
+    text = prose("plan --for 3d", *world, STATEFULSET, database(annotations), budget("db"))
+    assert "give its PodDisruptionBudget maxUnavailable: 1" in text
+    assert f'{names.DO_NOT_DISRUPT}: "true" and {names.MOVE_IN_WINDOW}: "true"' in text
+
+
 @pytest.mark.parametrize(
     ("rules", "others"),
     [
         (policy(), [database(PROTECTED)]),
         (MOVE_FIRST, [database(PROTECTED, tolerations=[CORDON])]),
         (MOVE_FIRST, [database(PROTECTED, restartPolicy="Never")]),
-        (MOVE_FIRST, [database(PROTECTED), budget("db")]),
     ],
-    ids=["Surge", "tolerates-the-cordon", "runs-to-completion", "closed-pdb"],
+    ids=["Surge", "tolerates-the-cordon", "runs-to-completion"],
 )
 def test_no_advice_is_given_where_the_annotation_would_not_help(
     rules: Object, others: list[Object]

@@ -202,6 +202,13 @@ class Hands:
         self.effect = None if dry_run else Effect(node=made)
         return made.obj
 
+    def patch_pod(
+        self, namespace: str, name: str, ops: Sequence[Json], *, dry_run: bool = False
+    ) -> Json:
+        raise AssertionError(
+            f"Pod {namespace}/{name} was patched without detachPods: {ops} {dry_run}"
+        )
+
     def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
         found = None if namespace == names.NAMESPACE else self.one("apps", name)
         if found is None or found.uid != uid:

@@ -33,6 +33,7 @@ EVERYTHING: dict[str, Any] = {
     "monitoring": ON,
     "moveFirst": ON,
     "manageBudgets": ON,
+    "detachPods": ON,
     "policies": {"api": {"nodePoolSelector": {}, "maintenanceWindows": []}},
 }
 
@@ -59,6 +60,7 @@ def render(shell: Shell, values: dict[str, Any], chart: str = CHART) -> dict[str
         ("monitoring", {"monitoring": ON}),
         ("move-first", {"moveFirst": ON}),
         ("manage-budgets", {"manageBudgets": ON}),
+        ("detach-pods", {"detachPods": ON}),
         ("recommended", {"recommended": True, "drain": {}}),
         ("drain-cert-manager drain-flowschema", {"drain": {**ON, "flowSchema": True}}),
         ("drain-own-certificates", {"drain": {**ON, "certificate": "own", "caBundle": PEM}}),
@@ -487,9 +489,10 @@ def test_bad_values_are_refused(shell: Shell, values: dict[str, Any], said: str)
         render(shell, values)
 
 
-def test_recommended_stands_for_three_values(shell: Shell) -> None:
+def test_recommended_stands_for_four_values(shell: Shell) -> None:
     fixed = {"token": {"create": False}}
-    parts = {"moveFirst": ON, "manageBudgets": ON, "drain": {**ON, "protectLastReplica": True}}
+    parts = {"moveFirst": ON, "manageBudgets": ON, "detachPods": ON}
+    parts["drain"] = {**ON, "protectLastReplica": True}
     assert render(shell, fixed | {"recommended": True}) == render(shell, fixed | parts)
 
 

@@ -25,6 +25,8 @@ BATCH: list[Entry] = []
 SICK: list[Entry] = [Entry(ordinary.daily_crash, {"hour": (2, 15)})]
 """Apps that fail for reasons of their own. Nobody is paged for them, and nobody fixes them."""
 SPOT_POOLS = (POOL, BATCH_POOL)
+AT_MINIMUM = "at minimum"
+"""A PDB whose ``minAvailable`` is the autoscaler's ``minReplicas``, so that it is closed at night."""
 _SPOT_NOTICE = 2 * MINUTE
 
 
@@ -33,7 +35,7 @@ _SPOT_NOTICE = 2 * MINUTE
     night=(2, 2, 3),
     day=(5, 6, 8),
     cpu=("900m", "1200m"),
-    pdb=(None, "IfHealthyBudget", "IfHealthyBudget", "AlwaysAllow"),
+    pdb=(None, "IfHealthyBudget", AT_MINIMUM, "AlwaysAllow"),
     falls=(19 * HOUR, 22 * HOUR, 24 * HOUR + 30 * MINUTE),
     release=(None, None, 11 * HOUR, 16 * HOUR),
 )
@@ -46,24 +48,26 @@ def shop(
     pdb: str | None = None,
     falls: timedelta = 22 * HOUR,
     release: timedelta | None = None,
+    kind: str = "Deployment",
 ) -> None:
-    """A Deployment that a HorizontalPodAutoscaler scales up at 06:00. It can have a release every day.
+    """A workload that a HorizontalPodAutoscaler scales up at 06:00. It can have a release every day.
 
-    ``pdb`` is the ``unhealthyPodEvictionPolicy`` of a PDB with ``maxUnavailable: 1``.
+    ``pdb`` is the ``unhealthyPodEvictionPolicy`` of a PDB with ``maxUnavailable: 1``, or :data:`AT_MINIMUM`.
     """
-    app.deploy(night, app.template(cpu))
-    if pdb is not None:
+    app.deploy(night, app.template(cpu), kind)
+    if pdb == AT_MINIMUM:
+        app.budget(minAvailable=night)
+    elif pdb is not None:
         app.budget(maxUnavailable=1)
         app.change("PodDisruptionBudget", unhealthyPodEvictionPolicy=pdb)
-    kind = "HorizontalPodAutoscaler"
-    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": app.name}
+    target = {"apiVersion": "apps/v1", "kind": kind, "name": app.name}
     limits = {"minReplicas": night, "maxReplicas": day}
-    app.create("autoscaling/v2", kind, {"scaleTargetRef": target, **limits})
-    autoscaler = app.api.get(kind, app.name, app.name)
+    app.create("autoscaling/v2", "HorizontalPodAutoscaler", {"scaleTargetRef": target, **limits})
+    autoscaler = app.api.get("HorizontalPodAutoscaler", app.name, app.name)
     app.daily(6 * HOUR, partial(app.annotate, autoscaler, LOAD, str(day)))
     app.daily(falls, partial(app.annotate, autoscaler, LOAD, str(night)))
     if release is not None:
-        app.daily(release, lambda: app.change("Deployment", template=app.new_version()))
+        app.daily(release, lambda: app.change(kind, template=app.new_version()))
 
 
 @entry(BATCH, hour=(7, 13, 23), runs=(HOUR, 3 * HOUR), pods=(1, 2, 3))

@@ -20,6 +20,7 @@ from noderotation.simulator.verdict.launches import excessive_launches
 from noderotation.simulator.verdict.repairs import fails_because_of
 from noderotation.simulator.verdict.windows import is_requested_now
 from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
+from tests.twin.detach_rules import misused_detaches
 from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.twin.move_rules import (
     long_outages_after_evictions,
@@ -67,6 +68,7 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "spread": _cost_of_bad_nodes(ours),
         "timing": _untimely_rotations(ours),
         "dead": _evictions_of_living_pods(ours),
+        "detached": misused_detaches(ours),
         "balancer": load_balancer_faults(ours),
         "replica": lost_last_replicas(ours),
         "evicted": long_outages_after_evictions(ours),

@@ -4,6 +4,7 @@
     {{- $drain := .Values.drain }}
     {{- $_ := set .Values "moveFirst" (dict "enabled" true) }}
     {{- $_ = set .Values "manageBudgets" (dict "enabled" true) }}
+    {{- $_ = set .Values "detachPods" (dict "enabled" true) }}
     {{- $_ = set $drain "enabled" true }}
     {{- $_ = set $drain "protectLastReplica" true }}
     {{- /* Without access to the cluster, a generated certificate would change with every rendering. */}}

@@ -33,6 +33,13 @@
 {{- if $managesBudgets }}
   {{- $paths = append $paths "manifests/overlays/manage-budgets" }}
 {{- end }}
+{{- $detachesPods := dig "enabled" false ($values.detachPods | default dict) }}
+{{- range $values.policies }}
+  {{- $detachesPods = or $detachesPods (eq (toString (dig "detachPods" false (.safety | default dict))) "true") }}
+{{- end }}
+{{- if $detachesPods }}
+  {{- $paths = append $paths "manifests/overlays/detach-pods" }}
+{{- end }}
 {{- $prometheus := $values.prometheus | default dict }}
 {{- if $prometheus.url }}
   {{- $paths = append $paths "manifests/overlays/holds" }}

@@ -122,6 +122,8 @@ class Pod:
     """The end of the grace period of a terminating Pod, which is the Pod's ``deletionTimestamp``."""
     node_name: str = ""
     controller_kind: str = ""
+    detached: bool = False
+    """Whether noderotation has taken the Pod out of its ReplicaSet. The other fields are as before that."""
     mirror: bool = False
     surge_for: str | None = None
     containers: tuple[Container, ...] = ()
@@ -335,6 +337,8 @@ class Controller:
     """The ``updateRevision`` of a StatefulSet, which its Pods may get only when they are recreated."""
     replaced_pod: str = ""
     """The UID of the Pod that the graceful drain is replacing with a rollout of this Deployment, or empty."""
+    forbids_surge: str = ""
+    """Why a Deployment's own rollouts run no extra Pod, as a phrase such as "is paused", or empty."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -347,6 +351,13 @@ class Autoscaler:
     target_name: str
     max_replicas: int
     min_replicas: int = 1
+
+
+class Quota(NamedTuple):
+    """A ResourceQuota, reduced to the amounts that it still allows."""
+
+    name: str
+    left: Resources
 
 
 @dataclass(frozen=True, slots=True)
@@ -380,6 +391,8 @@ class Budget:
     labels: Mapping[str, str] = field(default_factory=dict)
     opens_with_more_pods: bool = True
     """False if the PDB would allow no eviction however many Pods it covered."""
+    sync_failed: bool = False
+    """Whether Kubernetes cannot count the PDB's Pods, so that its other numbers are out of date."""
     owner: str = ""
     """The kind and name of the PDB's owner, such as a database cluster, or empty."""
     created: ParsedTime = None
@@ -392,6 +405,12 @@ class Budget:
     def key(self) -> str:
         """The PDB's namespace and name, as ``namespace/name``."""
         return f"{self.namespace}/{self.name}"
+
+    @property
+    def opens_with_extra_pod(self) -> bool:
+        """Whether the PDB requires exactly the Pods that it covers, and all of them are healthy."""
+        is_met = self.enough_healthy and self.min_pods <= self.expected
+        return self.never_allows and is_met and not self.sync_failed
 
     def min_available_of(self, count: int) -> int:
         """Return how many of ``count`` Pods ``spec.minAvailable`` requires, or 0 if it is not set."""

@@ -65,6 +65,8 @@ class Safety:
     failure_threshold: int = 1
     managed_budgets: Selector | None = None
     """The selector of the PDBs that an operator opens during a drain, or None if there are none."""
+    detaches: bool = False
+    """Whether a Deployment's Pod may be detached if its PDB refuses the eviction (``detachPods``)."""
     hold_while: tuple[HoldQuery, ...] = ()
 
     def halts_after(self, failed_rotations: int) -> bool:

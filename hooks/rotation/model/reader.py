@@ -19,6 +19,7 @@ from hooks.rotation.model.pods import (
     Controller,
     Pod,
     PodEvent,
+    Quota,
     Volume,
     pdb_selects_pod,
 )
@@ -78,6 +79,9 @@ class Reader(Protocol):
 
     def services(self, namespace: str) -> tuple[Service, ...]:
         """Return the Services of a namespace."""
+
+    def quotas(self, namespace: str) -> tuple[Quota, ...]:
+        """Return the ResourceQuotas of a namespace, or none if RBAC forbids listing them."""
 
     def endpoint_nodes(self, namespace: str, service: str) -> frozenset[str]:
         """Return the names of the Nodes on which the Service has a Ready endpoint."""
@@ -150,6 +154,9 @@ class Reader(Protocol):
     def eviction_denial(self, pod: Pod) -> str:
         """Return why the API server denies a dry run of the Pod's eviction, or "" if it does not."""
 
+    def detach_denial(self, pod: Pod) -> str:
+        """Return why a dry run cannot detach the Pod, as a clause that follows "because", or ""."""
+
     def move_refusals(self, node: str) -> MoveRefusals:
         """Return how the API server responds to dry runs of an eviction and of a taint on the named Node."""
 
@@ -160,6 +167,7 @@ class CachingReader:
     def __init__(self, reader: Reader) -> None:
         self._reader = reader
         self._volumes: dict[tuple[str, Volume], Volume] = {}
+        self._detach_denials: dict[tuple[str, str], str] = {}
         self.pool = _cached(reader.pool)
         self.claim = _cached(reader.claim)
         self.node = _cached(reader.node)
@@ -168,6 +176,7 @@ class CachingReader:
         self.budgets = _cached(reader.budgets)
         self.autoscalers = _cached(reader.autoscalers)
         self.services = _cached(reader.services)
+        self.quotas = _cached(reader.quotas)
         self.endpoint_nodes = _cached(reader.endpoint_nodes)
         self.placeholder_rejection = reader.placeholder_rejection
         self.pod_events = reader.pod_events
@@ -195,6 +204,13 @@ class CachingReader:
         if key not in self._volumes:
             self._volumes[key] = self._reader.volume(pod, volume)
         return self._volumes[key]
+
+    def detach_denial(self, pod: Pod) -> str:
+        """Return why the Pod cannot be detached. One dry run stands for all Pods of a ReplicaSet."""
+        key = (pod.namespace, pod.controller_name)
+        if key not in self._detach_denials:
+            self._detach_denials[key] = self._reader.detach_denial(pod)
+        return self._detach_denials[key]
 
 
 def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:

@@ -173,6 +173,8 @@ class PodToEvict(NamedTuple):
     name: str
     uid: str
     was_ready: bool
+    detach: bool = False
+    """Whether the Pod is taken out of its ReplicaSet instead, because its PDB refuses the eviction."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -206,6 +208,17 @@ class UndoRestarts:
     now: datetime
     to_evict: frozenset[str] = frozenset()
     """The UIDs of Pods that stop first. If set, only their restarts are undone, and none is repeated."""
+
+
+@dataclass(frozen=True, slots=True)
+class RestorePod:
+    """A request to give a detached Pod back to its ReplicaSet. It changes no other Pod, so it needs no guard.
+
+    If that is impossible, the Pod is evicted as soon as its PodDisruptionBudget allows that.
+    """
+
+    namespace: str
+    name: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -289,6 +302,8 @@ class EvictDeadPod:
     """The policy's ``recoveryTimeout``, by which the Pod is judged again."""
     event: EmitEvent
     """The Event with the reason. It is created first, so that no crash leaves an eviction without one."""
+    detach: bool = False
+    """Whether the Pod is taken out of its ReplicaSet instead, because its PDB refuses the eviction."""
 
 
 # An EmitEvent in `Decision.writes` is sent in order with the other writes. An EmitEvent in
@@ -305,6 +320,7 @@ Write: TypeAlias = (
     | EvictPods
     | EvictDeadPod
     | UndoRestarts
+    | RestorePod
     | DeleteUnusedClaim
     | EmitEvent
 )

@@ -134,6 +134,10 @@ def is_return_over(
         is_starting = each.missing and not each.is_given_up and not each.stuck
         if not each.record.has_failed and is_starting:
             return False
+        # Given back too early, a dead Pod could stay in the place of its replacement.
+        time_to_start = max(seconds(each.record.limit), safety.recovery_timeout)
+        if each.detached and each.missing and now - _return_deadline(each.record) <= time_to_start:
+            return False
         if is_on_its_way_back(each, now) or _may_fail_on_old_node(each, safety, now):
             return False
     # The Deployment controller takes a moment to remove the Pod of a restart that has been undone.

@@ -12,6 +12,7 @@ from hooks.rotation.health.departures import Departure
 from hooks.rotation.health.recovery import startup_allowance
 from hooks.rotation.health.verdict import MAX_STARTUP, RECENT, is_unsteady, time_needed_to_start
 from hooks.rotation.health.versions import version_hash, workload_hash
+from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import MovingWorkload, Stake
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError, budgets_of
@@ -41,6 +42,7 @@ def plan_workloads(
     """
     planned: list[MovingWorkload] = []
     seen: set[str] = set()
+    refused: set[str] = set()
     moving = {pod.key for pod in pods}
     for pod in pods:
         if pod.key in seen:
@@ -68,7 +70,9 @@ def plan_workloads(
             limit = _limit(record, own, patience, failed)
             versions = _known_versions(reader, workload, members.pods)
             planned.append(replace(record, limit=limit, staying=tuple(staying), versions=versions))
-    planned.sort(key=_scout_order)
+            if refusing_budgets(pod, budgets_of(reader, (pod,))):
+                refused.add(record.key)
+    planned.sort(key=lambda each: _scout_order(each, is_refused=each.key in refused))
     # A Pod may be stopped first only where others work. Otherwise an early failure disturbs the fewest Pods.
     if is_last_chance:
         planned.sort(key=lambda each: (each.stake >= Stake.OUTAGE, each.key in failed))
@@ -187,7 +191,9 @@ def _limit(
     return int(limit.total_seconds())
 
 
-def _scout_order(record: MovingWorkload) -> tuple[bool, bool, int, int, bool, int, str]:
+def _scout_order(
+    record: MovingWorkload, *, is_refused: bool
+) -> tuple[bool, bool, int, bool, int, bool, int, str]:
     """Return a sort key by which the best scout comes first. It risks little, and shows much and soon."""
     workload = record.workload
     is_stateful = workload.kind != "Deployment"
@@ -196,6 +202,8 @@ def _scout_order(record: MovingWorkload) -> tuple[bool, bool, int, int, bool, in
         is_outage,
         record.was_unsteady,
         record.stake,
+        # The return of a detached Pod starts no Pod on the old node, so it shows less about a failure.
+        is_refused,
         record.limit,
         is_stateful,
         -workload.ready,

@@ -41,6 +41,8 @@ class Members(NamedTuple):
     """The number of Ready Pods that ``pods`` leaves out, because the workload is too large to be listed."""
     leaving: Sequence[Pod] = ()
     """The terminating Pods of such a workload, on the Nodes that have been read."""
+    detached: Sequence[Pod] = ()
+    """The Pods that have been taken out of their ReplicaSet, which ``pods`` leaves out too."""
 
     def surely_ready_elsewhere(self, now: datetime) -> int:
         """Return ``ready_elsewhere`` without the Pods whose eviction the controller may not have counted."""
@@ -80,6 +82,8 @@ class Progress:
     """The verdicts on a shared workload's unready Pods that a slightly earlier move may have caused."""
     stuck: Sequence[Pod] = ()
     """The Pods that stay Terminating on the old node, if no replacement can start until they are gone."""
+    detached: Sequence[Pod] = ()
+    """The Pods that this move has detached. They count as evicted, although they still run."""
 
     @property
     def needs_deletion(self) -> bool:
@@ -139,13 +143,19 @@ def read_members(reader: Reader, workload: Workload, nodes: Iterable[str]) -> Me
     """Return the workload's Pods. For a very large workload, only the Pods on ``nodes`` are listed."""
     health = read_health(reader, workload)
     try:
-        return Members(read_pods(reader, workload), health.wanted)
+        listed = read_pods(reader, workload)
     except ListTooLongError:
         on_nodes = (pod for node in dict.fromkeys(nodes) for pod in reader.pods_on(node))
         own = [pod for pod in on_nodes if belongs_to(pod, workload)]
-        pods = [pod for pod in own if not pod.deleting]
-        elsewhere = max(health.ready - sum(pod.ready for pod in pods), 0)
-        return Members(pods, health.wanted, elsewhere, [pod for pod in own if pod.deleting])
+        near = _members_among([pod for pod in own if not pod.deleting], health.wanted)
+        elsewhere = max(health.ready - sum(pod.ready for pod in near.pods), 0)
+        return near._replace(ready_elsewhere=elsewhere, leaving=[p for p in own if p.deleting])
+    return _members_among(listed, health.wanted)
+
+
+def _members_among(pods: Sequence[Pod], wanted: int | None) -> Members:
+    attached = [pod for pod in pods if not pod.detached]
+    return Members(attached, wanted, detached=[pod for pod in pods if pod.detached])
 
 
 def _nodes_to_read(
@@ -255,6 +265,9 @@ def _read_workload(
         is_shared=is_shared,
         moved_by_others=[judge_replacement(p, move, record, timeout, now) for p in of_other_moves],
         is_restarted=is_restarted(reader, workload, on_old_node),
+        detached=[
+            p for p in members.detached if p.node_name == old_node or p.is_newer(move.started)
+        ],
     )
     progress = replace(progress, stuck=_stuck_pods(reader, progress, old_node, now))
     return replace(progress, record=_with_timer(progress, now))

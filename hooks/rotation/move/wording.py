@@ -44,7 +44,8 @@ def describe_wait(workloads: Sequence[Progress]) -> str:
 
 def describe_outages(workloads: Sequence[Progress], now: datetime) -> str:
     """Return a sentence about the workloads that are down as a move goes back, or "". It stays true."""
-    down = [each.record for each in workloads if each.missing and not each.ready]
+    short = (each for each in workloads if each.missing and not each.ready)
+    down = [each.record for each in short if not any(pod.ready for pod in each.detached)]
     if not down:
         return ""
     titles = format_name_list([each.workload.title for each in down], 3)
@@ -54,10 +55,13 @@ def describe_outages(workloads: Sequence[Progress], now: datetime) -> str:
     return f"{titles} {'were' if down[1:] else 'was'} down when the move went back{lasted}."
 
 
-def describe_failure(reader: Reader, late: Sequence[Progress], new_image: str) -> str:
+def describe_failure(
+    reader: Reader, late: Sequence[Progress], new_image: str, stranded: str
+) -> str:
     """Return sentences that name the first of the late workloads, and that quote the cause.
 
-    ``new_image`` is the successor's machine image, if that differs from the old node's.
+    ``new_image`` is the successor's machine image, if that differs from the old node's. ``stranded`` is the
+    result of :func:`describe_stranded_pod`.
     """
     first = late[0]
     workload = first.record.workload
@@ -73,8 +77,8 @@ def describe_failure(reader: Reader, late: Sequence[Progress], new_image: str) -
     if new_image and first.record.points_to in {Cause.REVISION, Cause.UNKNOWN}:
         sentences.append(f"The successor has the new image {new_image}.")
     # A command comes before the quote, because a long message is cut.
-    if command := describe_stranded_pod(reader, late):
-        sentences.append(command)
+    if stranded:
+        sentences.append(stranded)
     if cause := quote_cause(reader, workload, pods):
         sentences.append(f"{cause}.")
     if not first.missing and first.record.sign in {
@@ -98,10 +102,13 @@ def _describe_stuck_pod(pod: Pod, workload: str) -> str:
     )
 
 
-def describe_stranded_pod(reader: Reader, late: Sequence[Progress]) -> str:
+def describe_stranded_pod(
+    reader: Reader, late: Sequence[Progress], detachable: Container[str]
+) -> str:
     """Return sentences with the command for a failed Pod that its PDB keeps from going back, or ""."""
     for pod in (verdict.pod for each in late if each.missing for verdict in each.returnable):
-        if budgets := refusing_budgets(pod, budgets_of(reader, (pod,))):
+        budgets = refusing_budgets(pod, budgets_of(reader, (pod,)))
+        if budgets and pod.key not in detachable:
             return (
                 f"PodDisruptionBudget {budgets[0].name} keeps Pod {pod.key} from going back. Delete the"
                 f" Pod with `kubectl delete pod -n {pod.namespace} {pod.name}`, and set"

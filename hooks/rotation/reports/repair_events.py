@@ -13,13 +13,16 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import event_about, event_name
 
 
-def dead_pod_event(view: View, verdict: Verdict, claim: Claim, trial: str) -> EmitEvent:
+def dead_pod_event(
+    view: View, verdict: Verdict, claim: Claim, trial: str, *, detach: bool
+) -> EmitEvent:
     """Return the Warning that a dead Pod is evicted. ``trial`` says why that is worth trying."""
     pod = verdict.pod
     since = format_timestamp(failing_since(verdict))
     cause = quote_pod(pod)
+    verb = "detaches and replaces" if detach else "evicts"
     note = (
-        f"noderotation evicts Pod {pod.key}, because it has failed since {since} on NodeClaim"
+        f"noderotation {verb} Pod {pod.key}, because it has failed since {since} on NodeClaim"
         f" {claim.name}, which is Drifted. {trial} {cause and f'{cause}.'}"
     )
     name = event_name(view.pool.uid, names.DEAD_POD_EVICTED, pod.uid)

@@ -29,6 +29,7 @@ from hooks.rotation.model.writes import (
     Write,
 )
 from hooks.rotation.move import pace
+from hooks.rotation.move.detached import restore
 from hooks.rotation.move.plan import plan_workloads, with_departures
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.terms import seconds
@@ -273,7 +274,7 @@ def keep_moving(rotation: MovingRotation, move: MoveState, writes: tuple[Write, 
         Reason.MOVING_PODS,
         detail,
         claim=rotation.claim.name,
-        writes=writes,
+        writes=(*writes, *restore(rotation.pods_to_restore)),
         move=move,
         resync_after=poll_delay(rotation, move),
         reports=(
@@ -318,7 +319,10 @@ def evict(
     if not pods:
         return ()
     claim = rotation.claim
-    candidates = tuple(PodToEvict(pod.namespace, pod.name, pod.uid, pod.ready) for pod in pods)
+    candidates = tuple(
+        PodToEvict(pod.namespace, pod.name, pod.uid, pod.ready, pod.key in rotation.pods_to_detach)
+        for pod in pods
+    )
     return (
         EvictPods(
             rotation.pool.name,

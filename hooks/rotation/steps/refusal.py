@@ -33,6 +33,7 @@ from hooks.rotation.model.writes import (
     ProtectNode,
     RefusedWrite,
     ReopenNode,
+    RestorePod,
     UndoRestarts,
     Write,
 )
@@ -48,8 +49,11 @@ _CONSEQUENCES: Final[Mapping[type, str]] = {
     DeregisterNode: "The Node stays in its load balancers until Karpenter drains it.",
     EvictPods: "The Pod stays on the node on which it has failed.",
     UndoRestarts: "The Deployment keeps a second Pod, which may be unable to start.",
+    RestorePod: "The Pod stays outside its ReplicaSet, unless its PodDisruptionBudget allows an eviction.",
     ReopenNode: f"The Node may keep the taint {names.CLOSED}, which keeps new Pods away.",
 }
+_ROLES: Final = {"an Eviction for Pod": names.EVICTION_ROLE, "Pod": names.DETACH_ROLE}
+"""The ClusterRoles that are installed separately, by the kind of the write that they allow."""
 _LEFTOVERS: Final = (
     "The object may keep the labels and annotations of a rotation, and a Node may stay cordoned."
 )
@@ -143,7 +147,7 @@ def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
     )
     # This is how the API server words a denial by RBAC.
     if f'cannot {refusal.verb} resource "' in refusal.message:
-        role = names.EVICTION_ROLE if isinstance(refusal.write, EvictPods) else "noderotation-hooks"
+        role = _ROLES.get(refusal.kind, "noderotation-hooks")
         advice = f"Restore that permission in the ClusterRole {role}."
     else:
         advice = (

@@ -19,6 +19,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import UndoRestarts, UnprotectNode, Write
 from hooks.rotation.move import going_back
+from hooks.rotation.move.detached import restore
 from hooks.rotation.move.guard import is_return_recorded
 from hooks.rotation.move.pace import has_scout_arrived
 from hooks.rotation.move.progress import Progress
@@ -72,7 +73,8 @@ def go_back(rotation: MovingRotation) -> Decision:
     move = rotation.move
     if not move.has_turned_back:
         late = [each for each in workloads if each.record.has_failed]
-        failure = describe_failure(rotation.reader, late, _new_image(rotation))
+        stranded = describe_stranded_pod(rotation.reader, late, rotation.pods_to_detach)
+        failure = describe_failure(rotation.reader, late, _new_image(rotation), stranded)
         # The successor then stays protected, or consolidation would put those Pods back on the broken node.
         is_refuge = _has_taken_dead_pods(rotation)
         move = replace(
@@ -96,6 +98,7 @@ def go_back(rotation: MovingRotation) -> Decision:
         closed=going_back.nodes_to_avoid(rotation.reader, move, returning, claim, claims, now),
     )
     writes = (*store(rotation, move), *uncordon_old_node(rotation))
+    writes += restore(rotation.pods_to_restore)
     if any(each.is_restarted for each in workloads):
         writes += (UndoRestarts(claim.node_name, now),)
     # The scheduler must have seen the taints before it places a Pod again.
@@ -164,7 +167,7 @@ def _should_close_successor(rotation: MovingRotation, late: Sequence[Progress]) 
 def _is_successor_suspect(rotation: MovingRotation, late: Sequence[Progress]) -> bool:
     move = rotation.move
     # A Pod that the user deletes must not be scheduled there again.
-    if describe_stranded_pod(rotation.reader, late):
+    if describe_stranded_pod(rotation.reader, late, rotation.pods_to_detach):
         return True
     witnesses: list[Witness] = []
     for each in rotation.workloads:

@@ -9,6 +9,7 @@ resources:
   - ../../metacontroller
   - ../move-first
   - ../manage-budgets
+  - ../detach-pods
   - ../drain-cert-manager
 components:
   - ../../images

@@ -82,6 +82,8 @@ class Request:
     """Whether the user has asked to lengthen ``expireAfter``."""
     may_manage_budgets: bool = True
     """False if the changes are made at once, and the hook server may not patch NodePools."""
+    may_detach_pods: bool = True
+    """False if the changes are made at once, and the hook server may not patch Pods."""
 
     @property
     def assumed(self) -> Assumptions:
@@ -318,7 +320,9 @@ def _first_policy(fleet: Fleet, governance: Governance, request: Request, now: d
     tied = [p for p in fleet.policies if isinstance(p, Policy) and p.name in governance.names]
     if not tied:
         # Who keeps the budgets is decided last, for all NodePools of a policy together.
-        return replace(recommended_policy(request.windows_for(None), now), manage_budgets=False)
+        policy = recommended_policy(request.windows_for(None), now)
+        safety = replace(policy.safety, detaches=request.may_detach_pods)
+        return replace(policy, manage_budgets=False, safety=safety)
     exclusions = tuple(dict.fromkeys(each for policy in tied for each in policy.exclusions))
     return replace(tied[0], name="", exclusions=exclusions)
 

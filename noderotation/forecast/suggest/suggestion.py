@@ -211,7 +211,7 @@ def suggest(
             *_max_age_notes(needs, request, now),
             *grace_period_notes(needs, fleet),
             *budget_notes(budgets),
-            *_autoscaler_notes(applied.fleet),
+            *_autoscaler_notes(applied.fleet, now),
             *(
                 note.text
                 for note in checked.notes
@@ -349,6 +349,9 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
         "Consider drift.repairOutsideWindows for {}. Pinning a good image then ends an outage.": [
             e for e, policy in new if policy.rotate_drifted and not policy.repairs_outside_windows
         ],
+        "Consider safety.detachPods for {}. A closed PDB then blocks no Deployment's Pods.": [
+            e for e, policy in new if policy.move_first and not policy.safety.detaches and e.current
+        ],
         "Only reserved capacity is allowed in {}. If no reserved instance is spare, use --recreate.": [
             e for e, policy in new if not policy.recreate and allows_only_reserved_capacity(e.pool)
         ],
@@ -388,14 +391,14 @@ def _return_notes(fleet: Fleet, forecasts: Sequence[PoolForecast]) -> Iterator[s
         yield f"Warning {PDB_BLOCKS_RETURN}: Pod {risks[0].pod.key} {risks[0].detail}.{more}"
 
 
-def _autoscaler_notes(fleet: Fleet) -> Iterator[str]:
-    if found := list(scaled_budgets(fleet, replicas_of(fleet, {}) if fleet.scalers else {})):
-        first = found[0]
+def _autoscaler_notes(fleet: Fleet, now: datetime) -> Iterator[str]:
+    if found := list(scaled_budgets(fleet, replicas_of(fleet, {}) if fleet.scalers else {}, now)):
+        first, _ = found[0]
         more = (
             f" The same applies to {counted(len(found) - 1, 'more workload')}." if found[1:] else ""
         )
         advice = EXPLANATIONS[PDB_CLOSES][1]
-        yield f"Warning {PDB_CLOSES}: Pod {first.replica.pod.key} {first.detail}.{more} {advice}"
+        yield f"Warning {PDB_CLOSES}: Pod {first.pod.key} {first.detail}.{more} {advice}"
 
 
 def _savings(

@@ -255,6 +255,9 @@ def _findings(report: Report) -> Iterator[Block]:
         yield Items("finding", [f"Worst finding ({worst.code}): {worst.message}"], required=1)
         yield Items("", [worst.advice] if worst.advice else [], wanted=3, is_urgent=True)
         yield Items("finding", [f"Also ({harm.code}): {harm.message}" for harm in harms], wanted=2)
+    if late := next((life for life in report.plan.lives if life.load.missed_window), None):
+        missed = f"NodeClaim {late.claim.name} is blocked. {late.load.missed_window}"
+        yield Items("finding", [missed], required=1)
     yield _unprotected(report)
     if drift := parts.drift_headline(report):
         yield GAP

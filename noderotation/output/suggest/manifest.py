@@ -125,6 +125,7 @@ def _settings(policy: Policy) -> Fields:
             "canarySoak": safety.canary_soak,
             "failureThreshold": safety.failure_threshold,
             "operatorManagedBudgets": safety.managed_budgets,
+            "detachPods": safety.detaches,
             "holdWhile": [{"name": each.name, "query": each.query} for each in safety.hold_while],
         },
     }

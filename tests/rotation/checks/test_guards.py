@@ -155,6 +155,12 @@ class Live:
     def eviction_denial(self, _pod: Pod) -> str:
         raise NotImplementedError
 
+    def detach_denial(self, _pod: Pod) -> str:
+        raise NotImplementedError
+
+    def quotas(self, _namespace: str) -> tuple[()]:
+        return ()
+
     def move_refusals(self, _node: str) -> MoveRefusals:
         return MoveRefusals()
 

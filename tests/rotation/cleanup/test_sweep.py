@@ -142,6 +142,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "has-primary",
             "moves-first",
             "move-check",
+            "detach-check",
             "budgets-refused",
             "returns",
             "slow-anywhere",

@@ -27,7 +27,7 @@ from tests.twin import incidents
 from tests.twin.apps import SMALL, App, annotated
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Period
 from tests.twin.measures import outages
-from tests.twin.playing import play
+from tests.twin.playing import TwinStage, play
 from tests.twin.timeline import Timeline, is_serving, is_work, node_of
 
 ZERO = timedelta(0)
@@ -37,9 +37,14 @@ LAST_NIGHT = replace(MOVE_FIRST, exclusion=Period(MONDAY + DAY, MONDAY + 15 * DA
 """The nodes expire during an exclusion, so the first window is their last."""
 
 
-def night(*arrivals: Arrival, like: Cluster = MOVE_FIRST, until: timedelta = 2 * HOUR) -> Timeline:
+def night(
+    *arrivals: Arrival,
+    like: Cluster = MOVE_FIRST,
+    until: timedelta = 2 * HOUR,
+    stage: Callable[[Cluster], TwinStage] = TwinStage,
+) -> Timeline:
     due = at(30 * MINUTE, annotate_pool, key=names.DUE_BEFORE, value=stamp(MONDAY + 30 * MINUTE))
-    return play(replace(like, arrivals=(*arrivals, due), duration=until))
+    return play(replace(like, arrivals=(*arrivals, due), duration=until), make_stage=stage)
 
 
 def with_features(like: Cluster = MOVE_FIRST, **features: object) -> Cluster:

@@ -10,7 +10,6 @@ The rules follow those of Karpenter and of the Kubernetes eviction API.
 from __future__ import annotations
 
 from collections.abc import Collection, Container, Iterable, Sequence
-from dataclasses import replace
 from datetime import datetime
 from itertools import accumulate, islice
 from typing import Final
@@ -23,6 +22,7 @@ from hooks.rotation.checks.may_move.budgets import (
     read_budgets,
     remark_on_owner,
 )
+from hooks.rotation.checks.may_move.detach import remark_on_detach
 from hooks.rotation.model.durations import ZERO, format_timestamp
 from hooks.rotation.model.eviction import (
     do_not_disrupt_blocker,
@@ -32,7 +32,7 @@ from hooks.rotation.model.eviction import (
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import WAIT_AFTER_GRACE, Budget, Pod, pdb_selects_pod
-from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.policy import DEFAULT_POLICY, Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.policy.schedule import deadline
@@ -180,12 +180,12 @@ def why_drain_cannot_finish(
 ) -> str | None:
     """Return why a drain of the NodeClaim's Node could never finish, or None if the drain can finish.
 
-    ``released`` names the Pods whose ``do-not-disrupt`` does not count, because a move evicts them first.
+    ``released`` names the Pods that do not count, because a move takes them off the node first.
     """
     # A terminationGracePeriod ends every drain, so the Pods and PDBs need not be read.
     if claim.termination_grace_period is not None:
         return None
-    pods = _without_protection(reader.pods_on(claim.node_name), released)
+    pods = [pod for pod in reader.pods_on(claim.node_name) if pod.key not in released]
     budgets = pdbs_after_failover(reader, safety, pods)
     blocked_pods = describe_unevictable_pods(reader, pods, budgets, deadline(claim))
     if not blocked_pods:
@@ -225,15 +225,17 @@ def describe_held_pods(
     reader: Reader, safety: Safety, claim: Claim, released: Container[str] = ()
 ) -> dict[str, str]:
     """Describe each Pod on the NodeClaim's Node that can never be evicted and does not run to completion."""
-    pods = _without_protection(reader.pods_on(claim.node_name), released)
+    pods = [pod for pod in reader.pods_on(claim.node_name) if pod.key not in released]
+    return describe_held_among(reader, safety, claim, pods)
+
+
+def describe_held_among(
+    reader: Reader, safety: Safety, claim: Claim, pods: Sequence[Pod]
+) -> dict[str, str]:
+    """Return :func:`describe_held_pods` for these Pods of the NodeClaim's Node."""
     budgets = pdbs_after_failover(reader, safety, pods)
     lasting = (pod for pod in pods if not pod.runs_to_completion)
-    return describe_unevictable_pods(reader, lasting, budgets, deadline(claim))
-
-
-def _without_protection(pods: Iterable[Pod], released: Container[str]) -> list[Pod]:
-    """Return the Pods, of which those named in ``released`` have lost their ``do-not-disrupt``."""
-    return [replace(pod, do_not_disrupt=None) if pod.key in released else pod for pod in pods]
+    return describe_unevictable_pods(reader, lasting, budgets, deadline(claim), safety)
 
 
 def pdbs_after_failover(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:
@@ -253,6 +255,7 @@ def describe_unevictable_pods(
     pods: Iterable[Pod],
     budgets: Sequence[Budget],
     expiry: datetime | None = None,
+    safety: Safety = DEFAULT_POLICY.safety,
 ) -> dict[str, str]:
     """Describe each Pod that Karpenter could not evict before the node expires, by ``namespace/name``.
 
@@ -260,7 +263,7 @@ def describe_unevictable_pods(
     """
     to_evict = (pod for pod in pods_to_drain(pods) if not pod.deleting and pod.surge_for is None)
     checked = (
-        (pod, _permanent_blocker(reader, pod, budgets) or _blocker_past_expiry(pod, expiry))
+        (pod, _permanent_blocker(reader, safety, pod, budgets) or _blocker_past_expiry(pod, expiry))
         for pod in to_evict
     )
     return {pod.key: f"Pod {pod.key} ({why})" for pod, why in checked if why}
@@ -277,16 +280,18 @@ def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
     return blocker and f"{blocker}, which is after the node expires{remark_on_move_in_window(pod)}"
 
 
-def _permanent_blocker(reader: Reader, pod: Pod, budgets: Sequence[Budget]) -> str:
+def _permanent_blocker(reader: Reader, safety: Safety, pod: Pod, budgets: Sequence[Budget]) -> str:
     if pod.do_not_disrupt != names.TRUE:
-        return _permanent_pdb_blocker(reader, pod, budgets)
+        return _permanent_pdb_blocker(reader, safety, pod, budgets)
     # The PDB is what keeps a move from evicting such a Pod, so the user has to change the PDB.
-    if pod.consents_to_move and (blocker := _permanent_pdb_blocker(reader, pod, budgets)):
+    if pod.consents_to_move and (blocker := _permanent_pdb_blocker(reader, safety, pod, budgets)):
         return blocker
     return names.DO_NOT_DISRUPT + remark_on_move_in_window(pod)
 
 
-def _permanent_pdb_blocker(reader: Reader, pod: Pod, budgets: Sequence[Budget]) -> str:
+def _permanent_pdb_blocker(
+    reader: Reader, safety: Safety, pod: Pod, budgets: Sequence[Budget]
+) -> str:
     # The eviction API ignores PDBs for a Pending Pod.
     matching = [pdb for pdb in budgets if pdb_selects_pod(pdb, pod) and pod.phase != "Pending"]
     if len(matching) > 1:
@@ -300,5 +305,5 @@ def _permanent_pdb_blocker(reader: Reader, pod: Pod, budgets: Sequence[Budget]) 
         return ""
     if is_replaced_by_rollout(reader, matching[0], pod):
         return ""
-    remark = remark_on_owner(reader, matching[0], pod)
+    remark = remark_on_owner(reader, matching[0], pod) or remark_on_detach(reader, safety, pod)
     return f"PodDisruptionBudget {matching[0].name} never allows an eviction{remark}"

@@ -20,6 +20,7 @@ from hooks.rotation.checks.may_move.budgets import (
     read_budgets,
     remark_on_owner,
 )
+from hooks.rotation.checks.may_move.detach import remark_on_detach
 from hooks.rotation.checks.may_move.drain_blockers import (
     is_kept_although_unready,
     join_for_event,
@@ -130,9 +131,11 @@ def find_hazards(
             pod.ready or pod.runs_to_completion or not must_release_dead_pods(reader, claim)
         ):
             found += protections
+        # A move gets the Pod past such a PDB with an extra Pod.
+        binding = [b for b in budgets if not (pod.key in released and b.opens_with_extra_pod)]
         try:
             found += _eviction_hazards(
-                _Drain(reader, safety, claim, pods, moved, now), pod, budgets
+                _Drain(reader, safety, claim, pods, moved, now), pod, binding
             )
         except ReadTimeoutError:
             raise
@@ -243,13 +246,19 @@ def describe_outlook(hazards: Sequence[Hazard], policy: Policy, claim: Claim, no
     overdue = drift_deadline(policy, claim)
     if deadline(claim) is None and overdue == NEVER:
         return postpones
-    if queued_for(policy, claim, hazards, now).not_before < NEVER:
-        if overdue < (deadline(claim) or NEVER):
-            after = f"{format_timestamp(overdue)} (drift.deadline)"
-            return f"{postpones}, but rotates the node anyway in a window after {after}"
-        return f"{postpones}, but rotates the node anyway if it is about to expire"
     doubt = max(hazards, key=lambda each: each.outlook.lasting_from).outlook.doubt
     because = f", because {doubt[:_MAX_DOUBT_LENGTH]}" if doubt else ""
+    if queued_for(policy, claim, hazards, now).not_before < NEVER:
+        when = "if it is about to expire"
+        if overdue < (deadline(claim) or NEVER):
+            when = f"in a window after {format_timestamp(overdue)} (drift.deadline)"
+        # A blocker that ends by day and returns at night begins anew each time, so no date is certain.
+        if (lasting := forcible_from(hazards, policy.safety)) > now:
+            return (
+                f"{postpones}{because}. It may force the drain only if this lasts without a break until"
+                f" {format_timestamp(lasting)}"
+            )
+        return f"{postpones}, but rotates the node anyway {when}"
     end = "" if deadline(claim) is None else ". If this lasts, Karpenter expires the node"
     return f"noderotation will not force the drain{because}{end}"
 
@@ -365,6 +374,7 @@ def _budget_hazards(drain: _Drain, pod: Pod, budget: Budget) -> Iterator[Hazard]
             why += " even of a Pod that is not Ready (see its unhealthyPodEvictionPolicy)"
         elif unready := _first_unready_pod(reader, budget):
             why += f" while Pod {unready.key} is not Ready"
+        why += remark_on_detach(reader, drain.safety, pod)
         why += f". {at_once}" if at_once else remark_on_owner(reader, budget, pod)
         yield _hazard(_refusal_of(pod), pod, why, outlook_of_budgets(reader, [budget]))
     elif at_once:

@@ -1,13 +1,14 @@
-"""Finds the Pods whose ``do-not-disrupt`` blocks no rotation, because a move evicts them itself.
+"""Finds the Pods that would block Karpenter's drain, but that a move takes off their node itself.
 
-Karpenter does not know ``move-in-window``, so its drain would wait for such a Pod. A check may therefore
-leave out these Pods only while a move is still to come. The checks before the deletion never do.
+Karpenter does not know ``move-in-window``, and detaches no Pod. A check may therefore leave out these Pods
+only while a move is still to come. The checks before the deletion never do.
 """
 
 from __future__ import annotations
 
 from datetime import datetime
 
+from hooks.rotation.checks.may_move.detach import detachable_pods
 from hooks.rotation.checks.may_move.drain_blockers import must_release_dead_pods
 from hooks.rotation.checks.may_move.rounds import pods_of_all_rounds
 from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
@@ -19,8 +20,9 @@ from hooks.rotation.move.movable import may_be_evicted
 
 
 def released_pods(reader: Reader, safety: Safety, claim: Claim, now: datetime) -> frozenset[str]:
-    """Return the Pods that a move would evict in spite of ``do-not-disrupt``, as ``namespace/name``."""
+    """Return the Pods that a move replaces in spite of their protection, as ``namespace/name``."""
     protected = {pod.key for pod in _protected_pods_that_consent(reader, claim, now)}
+    protected |= detachable_pods(reader, safety, reader.pods_on(claim.node_name))
     # Most nodes have no such Pod, and need no further read.
     if not protected:
         return frozenset()

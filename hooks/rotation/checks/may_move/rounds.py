@@ -7,12 +7,14 @@ so the size of a round is found by halving it until Karpenter launches a node.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 from fractions import Fraction
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.may_move.drain_blockers import describe_held_pods
+from hooks.rotation.checks.may_move.detach import detachable_pods
+from hooks.rotation.checks.may_move.drain_blockers import describe_held_among
 from hooks.rotation.checks.may_move.resized_pods import with_template_sizes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -40,9 +42,10 @@ def forbids_old_instance_type(pool: Pool, node: Node) -> bool:
 def pods_of_all_rounds(reader: Reader, safety: Safety, claim: Claim, now: datetime) -> list[Pod]:
     """Return the Pods that noderotation would move off the NodeClaim's Node."""
     pods = reader.pods_on(claim.node_name)
-    consenting = {pod.key for pod in pods if pod.consents_to_move}
+    unprotected = [replace(p, do_not_disrupt=None) if p.consents_to_move else p for p in pods]
     # A node with a Pod that can never be evicted is rotated only if Karpenter may force that Pod.
-    left = {*describe_held_pods(reader, safety, claim, consenting), *tied_pods(reader, pods)}
+    held = describe_held_among(reader, safety, claim, unprotected).keys()
+    left = (held - detachable_pods(reader, safety, pods)) | tied_pods(reader, pods)
     return [pod for pod in movable_pods(pods, now) if pod.key not in left]
 
 

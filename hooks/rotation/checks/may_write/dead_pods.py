@@ -6,6 +6,7 @@ records the decision, which only a hook response that Metacontroller has applied
 
 from __future__ import annotations
 
+from hooks.rotation.checks.may_start.successor_pools import Policies
 from hooks.rotation.health.controllers import belongs_to
 from hooks.rotation.health.dead_pods import is_dead
 from hooks.rotation.health.verdict import Terms
@@ -14,6 +15,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.writes import EvictDeadPod
 from hooks.rotation.move.movable import may_be_evicted
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.evictions import repairable_claims
 
 
@@ -30,6 +32,13 @@ def may_evict_dead_pod(reader: Reader, write: EvictDeadPod, pod: Pod | None) -> 
     if claim is None or claim.node_name != pod.node_name:
         return False
     return bool(repairable_claims(pool, (claim,)))
+
+
+def policy_detaches(reader: Reader, write: EvictDeadPod, policies: Policies) -> bool:
+    """Return whether the NodePool's policy has ``detachPods``. The record of an eviction does not say."""
+    pool = reader.pool(write.pool)
+    policy = None if pool is None else resolve_governance(policies, pool.labels).policy
+    return policy is not None and policy.safety.detaches
 
 
 def _is_decided(pool: Pool, write: EvictDeadPod, pod: Pod) -> bool:

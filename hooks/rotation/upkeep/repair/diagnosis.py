@@ -15,6 +15,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from hooks.lazy import lazy
+from hooks.rotation.checks.may_move.detach import may_detach_dead_pod
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import first_unready_predecessor, version_of, workload_of
 from hooks.rotation.health.dead_pods import is_dead, read_siblings
@@ -100,6 +101,8 @@ class Cure(NamedTuple):
 
     dead: DeadPod
     trial: Trial
+    detach: bool = False
+    """Whether the Pod is taken out of its ReplicaSet instead, because its PDB refuses the eviction."""
 
 
 class BrokenNode(NamedTuple):
@@ -168,7 +171,7 @@ class Examiner:
         is_blamed = self._halt is not None and may_replace_during_halt(self._halt, claim)
         for pod in sorted(self._reader.pods_on(claim.node_name), key=lambda pod: pod.key):
             workload = workload_of(pod)
-            if workload is None or not is_dead(pod, self._now, self._terms_of(pod)):
+            if workload is None or pod.detached or not is_dead(pod, self._now, self._terms_of(pod)):
                 continue
             verdict = judge(pod, self._now, self._view.terms)
             dead = DeadPod(verdict, workload, claim, drifted_at, failing_since(verdict), is_blamed)
@@ -219,10 +222,13 @@ class Examiner:
             if obstacle := self._obstacle_of(dead):
                 self._add_broken_node(diagnosis, dead, obstacle)
             elif trial := self._trial_of(dead, siblings, elsewhere):
-                cures.append(Cure(dead, trial))
+                detach = may_detach_dead_pod(self._reader, self._policy.safety, dead.pod)
+                cures.append(Cure(dead, trial, detach))
         if not cures:
             return
-        if obstacle := refusal_of_dry_run(self._reader, cures[0].dead.pod):
+        if not cures[0].detach and (
+            obstacle := refusal_of_dry_run(self._reader, cures[0].dead.pod)
+        ):
             for cure in cures:
                 self._add_broken_node(diagnosis, cure.dead, obstacle)
             return

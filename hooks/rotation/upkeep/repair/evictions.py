@@ -22,7 +22,7 @@ from hooks.rotation.upkeep.repair.diagnosis import Examiner
 
 _MAX_JUDGED: Final = 10
 """How many evictions one sync judges."""
-_TIME_TO_JUDGE: Final = MAX_STARTUP + timedelta(hours=1)
+TIME_TO_JUDGE: Final = MAX_STARTUP + timedelta(hours=1)
 """After this time, even a slow replacement has shown whether it works, and its workload is no longer read."""
 _MAX_OF_EACH_KIND: Final = 100
 """How many Nodes and how many workloads the record keeps, so that the annotation stays small."""
@@ -49,7 +49,7 @@ def _outcome(
     """Return the eviction as it should be stored, or None if nothing needs to be remembered."""
     claim = view.claim_named(eviction.claim)
     origin = None if claim is None else claim.node_name
-    if view.now - eviction.at < _TIME_TO_JUDGE:
+    if view.now - eviction.at < TIME_TO_JUDGE:
         siblings = examiner.siblings_of(eviction.workload)
         replacements = [each for each in siblings if each.pod.is_newer(eviction.at)]
         # The Pod has recovered in time, or its eviction was refused.
@@ -96,7 +96,7 @@ def worth_keeping(view: View, evictions: Iterable[Eviction]) -> tuple[Eviction, 
     kept = []
     for each in sorted(evictions, key=lambda e: (e.at, e.claim, e.workload.identity)):
         # The node may be deleted as soon as it is empty, long before the eviction has shown anything.
-        is_recent = abs(view.now - each.at) < _TIME_TO_JUDGE
+        is_recent = abs(view.now - each.at) < TIME_TO_JUDGE
         has_peers = first_drift is not None and first_drift <= each.at
         if each.claim in drifted or is_recent or (each.in_vain and has_peers):
             kept.append(each)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from hooks import names
+from hooks.rotation.checks.may_move.detach import may_detach_dead_pod
 from hooks.rotation.checks.may_start.closing import can_add_nodes
 from hooks.rotation.context import View
 from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
@@ -50,7 +51,8 @@ def obstacle_to_eviction(
     if policy.recreate and (not can_add_nodes(view.pool) or has_no_room_for(view.pool, node)):
         return Obstacle("the NodePool has no capacity for its replacement")
     # A Pod that is Ready between its crashes is evicted only during the next one.
-    if refusing := refusing_budgets(pod, budgets_of(reader, (pod,))):
+    refusing = refusing_budgets(pod, budgets_of(reader, (pod,)))
+    if refusing and not may_detach_dead_pod(reader, policy.safety, pod):
         cause = f"PodDisruptionBudget {refusing[0].key} refuses that"
         return Obstacle(cause, needs_a_drain=True)
     return None

@@ -33,8 +33,8 @@ class PodMove(NamedTuple):
 
     replica: Replica
     drain: Drain
-    # "rolled" means that the graceful drain starts the new Pod first. "stuck" means that the Pod blocks the
-    # drain forever.
+    # "rolled" means that the new Pod starts first, after a restart by the graceful drain or a detach.
+    # "stuck" means that the Pod blocks the drain forever.
     how: Literal["evicted", "forced", "rolled", "stuck"]
     # When the Pod stops, or None if the drain is stuck.
     left: datetime | None = None
@@ -134,7 +134,8 @@ def _moved_first(
             continue
         left = add_clamped(planned.counted_from, times.evicted)
         back = add_clamped(planned.counted_from, times.replaced)
-        if protection.rolls:
+        # A move gets past a closed PDB only with an extra Pod.
+        if protection.rolls or any(pdb.never_allows for pdb in replica.budgets):
             return PodMove(replica, drain, "rolled", back, back)
         if len(replicas) == 1:
             # The outage is compared with that of a drain, so both must assume the same start time.

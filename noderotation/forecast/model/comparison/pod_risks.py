@@ -27,7 +27,8 @@ from noderotation.forecast.model.comparison.scaled_budgets import scaled_budgets
 from noderotation.forecast.model.engine.causes import Meaning
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.job_ends import expected_end, latest_end, protection_period
-from noderotation.forecast.model.engine.move_in_window import AGAINST_CONSOLIDATION
+from noderotation.forecast.model.engine.minimum import CLOSES_ADVICE
+from noderotation.forecast.model.engine.protected_pods import AGAINST_CONSOLIDATION, DETACH_ADVICE
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 from noderotation.forecast.model.plan.obstacles import (
     DRAIN_FORCED,
@@ -92,10 +93,7 @@ EXPLANATIONS: Final = MappingProxyType(
                 "if that is so in the maintenance windows, the node cannot be rotated, and its Pods"
                 " may be force-deleted when it expires",
             ),
-            (
-                "Replace minAvailable by maxUnavailable: 1 in the PodDisruptionBudget, or raise the"
-                " autoscaler's minReplicas."
-            ),
+            CLOSES_ADVICE,
         ),
         GRACE_PERIOD_TOO_LONG: (
             Meaning(
@@ -245,9 +243,9 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
                 risks.append(PodRisk(JOB_INTERRUPTED, move.replica.pod, claim, detail, move.left))
     risks += _stranded_risks(comparison, claims)
     risks += _outage_risks(fleet, comparison, policies)
-    for each in scaled_budgets(fleet, comparison.replicas):
-        if each.replica.claim is not None:
-            risks.append(PodRisk(PDB_CLOSES, each.replica.pod, each.replica.claim, each.detail))
+    for closing, claim in scaled_budgets(fleet, comparison.replicas, plan.now):
+        further = DETACH_ADVICE if closing.may_be_detached(fleet, plan.now) else ""
+        risks.append(PodRisk(PDB_CLOSES, closing.pod, claim, closing.detail, None, further))
     risks = [_with_advice_on_consolidation(fleet, risk, moved) for risk in risks]
     order = list(EXPLANATIONS)
     return sorted(risks, key=lambda r: (order.index(r.code), r.at or plan.now, r.pod.key))

@@ -1,55 +1,36 @@
-"""Find the PodDisruptionBudgets that allow no eviction while an autoscaler is at its minimum.
+"""Find the workloads that no rotation can move while their autoscaler is at its minimum.
 
-A snapshot from a busy hour does not show this problem. Maintenance windows are usually quiet hours, though,
-and a node that a rotation creates also expires at that time of day.
+A node that a rotation creates also expires at that time of day.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import NamedTuple
+from datetime import datetime
 
-from hooks.rotation.model.pods import Autoscaler, Budget
-from hooks.rotation.model.records import Workload
-from noderotation.forecast.model.comparison.replicas import Replica, Replicas
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.policy.governance import resolve_governance
+from noderotation.forecast.model.comparison.replicas import Replicas
 from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.minimum import ClosingBudget, closing_budget
 
 
-class ScaledBudget(NamedTuple):
-    """A PDB whose ``minAvailable`` is not below the ``minReplicas`` of its workload's autoscaler."""
-
-    workload: Workload
-    # One Pod of the workload that runs on a node of Karpenter.
-    replica: Replica
-    budget: Budget
-    autoscaler: Autoscaler
-
-    @property
-    def detail(self) -> str:
-        """A phrase that follows the name of the Pod, and names both settings."""
-        limit = self.budget.min_pods or f"{self.budget.min_percentage}%"
-        return (
-            f"cannot be evicted while HorizontalPodAutoscaler {self.autoscaler.name} is at its"
-            f" minReplicas of {self.autoscaler.min_replicas}, because PodDisruptionBudget"
-            f" {self.budget.name} has minAvailable: {limit}"
-        )
-
-
-def scaled_budgets(fleet: Fleet, replicas: Replicas) -> Iterator[ScaledBudget]:
-    """Yield one entry for each workload whose PDB closes when the workload is scaled down."""
-    autoscalers = {(e.namespace, e.target_kind, e.target_name): e for e in fleet.scalers or ()}
-    for workload, pods in replicas.items():
-        autoscaler = autoscalers.get(workload.identity)
+def scaled_budgets(
+    fleet: Fleet, replicas: Replicas, now: datetime
+) -> Iterator[tuple[ClosingBudget, Claim]]:
+    """Yield one Pod of each workload whose PDB closes when it is scaled down, with the Pod's NodeClaim."""
+    for pods in replicas.values():
         replica = next((each for each in pods if each.claim and len(each.budgets) == 1), None)
-        if autoscaler is None or replica is None:
+        if replica is None or replica.claim is None:
             continue
-        (budget,) = replica.budgets
-        # Other workloads under the same PDB would keep it open.
-        if budget.expected > len(pods) or not budget.opens_with_more_pods:
+        closing = closing_budget(fleet, replica.pod, replica.budgets)
+        if closing is None:
             continue
-        # The graceful drain replaces an only Pod by a rollout, which no PDB restricts.
-        if autoscaler.min_replicas == 1 and fleet.graceful_drain:
-            continue
-        fewest = autoscaler.min_replicas
-        if budget.min_available_of(fewest) >= fewest > 0:
-            yield ScaledBudget(workload, replica, budget, autoscaler)
+        if not (_detaches(fleet, replica.claim) and closing.may_be_detached(fleet, now)):
+            yield closing, replica.claim
+
+
+def _detaches(fleet: Fleet, claim: Claim) -> bool:
+    pool = fleet.pool(claim.pool)
+    policy = None if pool is None else resolve_governance(fleet.policies, pool.labels).policy
+    return policy is not None and policy.move_first and policy.safety.detaches

@@ -13,6 +13,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reason_traits import Delay
 from hooks.rotation.model.reasons import Reason
 from noderotation.forecast.model.engine import causes
+from noderotation.forecast.model.engine.protected_pods import advised
 from noderotation.forecast.model.engine.simulated_node import Cause, SimulatedNode
 
 
@@ -54,10 +55,10 @@ class Delays:
         if not hazards:
             return delay
         if queued_for(self._policy, node.claim, hazards, node.due or now).not_before == NEVER:
-            return causes.cause_of_unforced_hazards(hazards, self._policy.safety)
-        if delay.code in HAZARD_REASONS:
-            return causes.cause_of_hazards(hazards)
-        return delay
+            delay = causes.cause_of_unforced_hazards(hazards, self._policy.safety)
+        elif delay.code in HAZARD_REASONS:
+            delay = causes.cause_of_hazards(hazards)
+        return advised(delay, node.load, node.claim.pool)
 
     def _longest(self, node: SimulatedNode, now: datetime) -> Cause:
         if node not in self._seconds_at_entry:

@@ -14,6 +14,7 @@ from hooks.lazy import lazy
 from hooks.rotation.checks.may_move.budgets import deployment_name, describe_owner
 from hooks.rotation.checks.may_move.drain_blockers import pods_to_drain
 from hooks.rotation.checks.may_start.other_pools import pools_to_read
+from hooks.rotation.model.detach_check import ANY_POD
 from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -222,6 +223,22 @@ class Fleet:
         """Return "", because a forecast asks no admission webhook."""
         del pod
         return ""
+
+    def detach_denial(self, pod: Pod) -> str:
+        """Return the obstacle that the hook server has recorded for the Pod's Deployment, or ""."""
+        obstacles = self._detach_obstacles
+        return obstacles.get(ANY_POD) or obstacles.get(
+            f"{pod.namespace}/{deployment_name(pod)}", ""
+        )
+
+    @lazy
+    def _detach_obstacles(self) -> dict[str, str]:
+        return {key: why for pool in self.pools() for key, why in pool.detach_obstacles.items()}
+
+    def quotas(self, namespace: str) -> tuple[()]:
+        """Return no ResourceQuota. A forecast knows of a full one from :meth:`detach_denial`."""
+        del namespace
+        return ()
 
     def move_refusals(self, node: str) -> MoveRefusals:
         """Return no refusal. A forecast knows of one only from the NodePool's ``move-check`` annotation."""

@@ -49,12 +49,14 @@ from noderotation.forecast.model.engine.hazards import (
     with_job_ends,
 )
 from noderotation.forecast.model.engine.job_ends import expected_end
+from noderotation.forecast.model.engine.minimum import describe_missed_window, hazards_at_minimum
 from noderotation.forecast.model.engine.movable import movable_pods_of
-from noderotation.forecast.model.engine.move_in_window import (
-    protected_pods_of,
-    with_advice_on_annotation,
-)
 from noderotation.forecast.model.engine.other_pools import first_unfrozen, pools_taking_over
+from noderotation.forecast.model.engine.protected_pods import (
+    advice_on_protection,
+    protected_pods_of,
+    with_advice_on_protection,
+)
 from noderotation.forecast.model.engine.simulated_node import (
     Cause,
     ExpectedHazard,
@@ -111,6 +113,7 @@ def existing_nodes_of(
         hazards = expected_hazards(
             fleet, enforced, claim, obs.now, disturbed=disturbed, moves_first=moves_first
         )
+        hazards = hazards_at_minimum(fleet, candidate, hazards)
         load = NodeLoad(
             candidate.workloads,
             describe_held_pods(fleet, policy.safety, claim, candidate.released),
@@ -142,6 +145,8 @@ def existing_nodes_of(
         if jobs:
             load = _with_jobs(fleet, load, jobs, claim, policy)
         load = _with_blocked_workloads(load, fleet, claim)
+        if missed := describe_missed_window(fleet, situation, claim, load):
+            load = replace(load, missed_window=missed)
         if awaited := tuple(expected_waits(fleet, policy, claim, obs.now, job_time)):
             load = replace(load, hazards=load.hazards + awaited)
         skip_cause = _skip_cause(obs, claim, blocker, load)
@@ -336,14 +341,11 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
     """
     if load.held and claim.termination_grace_period is None:
         advice = ""
-        if not load.protected.releasable.isdisjoint(load.held):
+        if advice_on_protection(load, load.held):
             general = causes.advice(Reason.DRAIN_CANNOT_END)
-            advice = with_advice_on_annotation(general, load, load.held)
-        return Cause(
-            Reason.DRAIN_CANNOT_END,
-            f"Karpenter will not be able to evict {join_first(load.held.values())}.",
-            advice,
-        )
+            advice = with_advice_on_protection(general, load, load.held)
+        detail = f"Karpenter will not be able to evict {join_first(load.held.values())}."
+        return Cause(Reason.DRAIN_CANNOT_END, f"{detail} {load.missed_window}".rstrip(), advice)
     return None
 
 

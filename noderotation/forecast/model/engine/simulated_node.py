@@ -105,16 +105,22 @@ class ExpectedHazard:
     """Whether ``until`` is the assumed end of a Job, which can turn out to be wrong."""
     unready_pods: frozenset[str] = frozenset()
     """The Pods that keep a PodDisruptionBudget closed, if their replacement by a move ends the hazard."""
+    advice: str = ""
+    """Advice that takes the place of the general advice for the hazard's reason, or empty."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProtectedPods:
-    """The Pods of a node whose ``do-not-disrupt`` a move may ignore, by ``namespace/name``."""
+    """The Pods of a node that only a move can take off it, or could, by ``namespace/name``."""
 
     released: frozenset[str] = frozenset()
-    """The Pods that a move evicts, because they have ``move-in-window``."""
+    """The Pods that a move evicts, because they have ``move-in-window`` or can be detached."""
     releasable: frozenset[str] = frozenset()
     """The Pods that a move would evict if they had ``move-in-window``."""
+    detachable: frozenset[str] = frozenset()
+    """The Pods that a move would evict if the policy had ``safety.detachPods``."""
+    kept_singles: frozenset[str] = frozenset()
+    """The only Pods of their StatefulSets, which a PDB keeps from a move as from consolidation."""
     held: Mapping[str, str] = field(default_factory=dict)
     """What the released Pods add to :attr:`NodeLoad.held` if the node is drained without a move."""
     hazards: tuple[ExpectedHazard, ...] = ()
@@ -153,6 +159,8 @@ class NodeLoad:
     pools_elsewhere: frozenset[str] = frozenset()
     """The names of those NodePools."""
     protected: ProtectedPods = field(default_factory=ProtectedPods)
+    missed_window: str = ""
+    """A sentence about the PDB for which the existing node has missed the last window, or empty."""
 
     def without_move(self) -> NodeLoad:
         """Return the load for a forceful fallback, which leaves the released Pods to Karpenter's drain."""
@@ -174,7 +182,7 @@ class NodeLoad:
         movable = self.movable and self.movable.after_move
         has_hazards = self.hazards or self.unheeded
         is_lasting = self.jobs_end is None and self.missing_failover is None and not has_hazards
-        if is_lasting and movable is self.movable:
+        if is_lasting and movable is self.movable and not self.missed_window:
             return self
         return replace(
             self,
@@ -183,6 +191,7 @@ class NodeLoad:
             unheeded=(),
             movable=movable,
             missing_failover=None,
+            missed_window="",
         )
 
     @property

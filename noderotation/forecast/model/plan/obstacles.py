@@ -20,7 +20,7 @@ from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.causes import Meaning
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.graceful_drain import Protection
-from noderotation.forecast.model.engine.move_in_window import with_advice_on_annotation
+from noderotation.forecast.model.engine.protected_pods import advised, with_advice_on_protection
 from noderotation.forecast.model.engine.simulated_node import Cause, SimulatedNode
 
 DRAIN_FORCED: Final = "DrainForced"
@@ -122,7 +122,7 @@ def find_obstacles(
                     " terminationGracePeriod), and Karpenter will then delete the remaining Pods by force"
                 ),
                 f"Karpenter will not be able to evict {join_first(node.load.held.values())}.",
-                with_advice_on_annotation(
+                with_advice_on_protection(
                     "Change each blocking PodDisruptionBudget to allow an eviction, and make sure "
                     "that no Pod is covered by more than one. Remove any do-not-disrupt annotation "
                     "from the blocked Pods.",
@@ -173,7 +173,8 @@ def _hazard_obstacle(
         )
     meaning = Meaning(causes.meaning(cause.code), outlook)
     pods = [hazard.pod for hazard in hazards]
-    advice = causes.advice_for(cause, node.claim.pool)
-    if cause.code == Reason.POD_PROTECTED:
-        advice = with_advice_on_annotation(advice, node.load, pods)
-    return Obstacle(node, cause.code, meaning, cause.detail, advice, pods)
+    advice = causes.advice_for(advised(cause, node.load, node.claim.pool), node.claim.pool)
+    detail = cause.detail
+    if node.load.missed_window:
+        detail = f"{causes.with_period(detail)} {node.load.missed_window}"
+    return Obstacle(node, cause.code, meaning, detail, advice, pods)

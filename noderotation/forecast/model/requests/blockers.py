@@ -109,7 +109,8 @@ class _Editor:
 
     def open_budgets(self) -> Iterator[str]:
         """Let each PDB that blocks a drain allow one eviction."""
-        pods = list(self._pods_with(Reason.DISRUPTION_NOT_ALLOWED))
+        released = set(self._released_pods())
+        pods = [p for p in self._pods_with(Reason.DISRUPTION_NOT_ALLOWED) if p.key not in released]
         closed = [
             budget
             for budget in self.fleet.pdbs_near(pods)
@@ -184,7 +185,7 @@ class _Editor:
             yield from (pod for pod in self.fleet.pods_on(claim.node_name) if pod.key in keys)
 
     def _released_pods(self) -> Iterator[str]:
-        """Yield the Pods that may keep their do-not-disrupt, because a move evicts them."""
+        """Yield the Pods that may keep their do-not-disrupt or their PDB, because a move evicts them."""
         for claim in (claim for claim in self._claims if not claim.deleting):
             policy = self._policy(claim.pool) or DEFAULT_POLICY
             if policy.move_first and not self.fleet.node_pools[claim.pool].move_problem:

@@ -14,6 +14,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, DriftProbe, FailedRotations
 from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
@@ -24,6 +25,7 @@ from hooks.rotation.upkeep.halt import is_still_broken
 from hooks.rotation.upkeep.repair.review import explain_broken_nodes
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.model.engine.protected_pods import advice_on_protection
 from noderotation.forecast.model.engine.simulated_node import Cause, SimulatedNode
 from noderotation.forecast.model.engine.verification import (
     PendingVerification,
@@ -50,6 +52,10 @@ class SkippedNode:
     """From when the node is rotated anyway, or None if it never is."""
     drift_deadline: datetime | None = None
     """The node's drift deadline, if that is the cause of its last chance."""
+    missed_window: str = ""
+    """A sentence that says why the node has missed the last window, or empty."""
+    remedy: str = ""
+    """Sentences about the settings that would let a move take the blocking Pods, or empty."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,4 +196,12 @@ def _skipped_nodes(
         )
         limit = drift_deadline(policy, node.claim)
         is_for_drift = last_chance is not None and limit <= last_chance
-        yield SkippedNode(node.claim.name, cause, last_chance, limit if is_for_drift else None)
+        refused = (each.pod for each in found if each.reason is Reason.DISRUPTION_NOT_ALLOWED)
+        yield SkippedNode(
+            node.claim.name,
+            cause,
+            last_chance,
+            limit if is_for_drift else None,
+            node.load.missed_window,
+            advice_on_protection(node.load, refused),
+        )

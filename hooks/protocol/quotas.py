@@ -1,0 +1,44 @@
+"""Parsing of ResourceQuotas into what a namespace may still use."""
+
+from __future__ import annotations
+
+from typing import NotRequired
+
+from typing_extensions import TypedDict
+
+from hooks.protocol.common_fields import Name, Quantities, parse_quantities
+from hooks.protocol.validation import from_object
+from hooks.rotation.model.pods import Quota
+
+
+class _Meta(TypedDict):
+    name: Name
+
+
+class _Spec(TypedDict, total=False):
+    scopes: list[str] | None
+    scopeSelector: object
+
+
+class _Status(TypedDict, total=False):
+    hard: Quantities | None
+    used: Quantities | None
+
+
+class _Shape(TypedDict):
+    metadata: _Meta
+    spec: NotRequired[_Spec | None]
+    status: NotRequired[_Status | None]
+
+
+def parse_quota(value: object) -> Quota:
+    """Parse a ResourceQuota, or raise ShapeError if ``value`` is not a valid one."""
+    shape = from_object(_Shape, value)
+    name = shape["metadata"]["name"]
+    spec, status = shape.get("spec") or {}, shape.get("status") or {}
+    # Such a quota limits only some Pods. A move finds out by trying whether its Pod is one of them.
+    if spec.get("scopes") or spec.get("scopeSelector"):
+        return Quota(name, {})
+    hard = parse_quantities(status.get("hard"), "status.hard")
+    used = parse_quantities(status.get("used"), "status.used")
+    return Quota(name, {key: limit - used.get(key, 0) for key, limit in hard.items()})

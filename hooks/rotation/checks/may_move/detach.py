@@ -1,0 +1,101 @@
+"""Decides which Pods noderotation may detach, because their PodDisruptionBudget (PDB) refuses an eviction.
+
+A detached Pod has lost the label ``pod-template-hash``. It keeps running, and its ReplicaSet starts a
+replacement. That extra Pod opens the PDB, so the PDB is never violated. Restoring the label undoes it all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from hooks import names
+from hooks.rotation.checks.may_move.budgets import deployment_name, read_budgets
+from hooks.rotation.checks.may_move.extra_pod import exceeded_quota, full_topology
+from hooks.rotation.model.eviction import refusing_budgets
+from hooks.rotation.model.pods import Controller, Pod, pdb_selects_pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.reader import Reader, budgets_of
+from hooks.rotation.model.selectors import Selector, matches
+
+
+def needs_extra_pod(reader: Reader, safety: Safety, pod: Pod) -> bool:
+    """Return whether the Pod is one of several of a Deployment, whose PDB only a further Pod would open."""
+    if not pod.ready or deployment_name(pod) is None:
+        return False
+    budgets = read_budgets(reader, safety, (pod,))
+    if len(budgets) != 1 or not budgets[0].opens_with_extra_pod:
+        return False
+    # The graceful drain replaces an only Pod, and can also stop it first if it has a lock.
+    deployment = _deployment_of(reader, pod)
+    return deployment is not None and deployment.wanted > 1
+
+
+def may_detach(reader: Reader, safety: Safety, pod: Pod) -> bool:
+    """Return whether a move gets the Ready Pod past its PDB by detaching a Pod of its Deployment."""
+    return safety.detaches and needs_extra_pod(reader, safety, pod) and not obstacle_of(reader, pod)
+
+
+def detachable_pods(reader: Reader, safety: Safety, pods: Iterable[Pod]) -> frozenset[str]:
+    """Return those of the Pods for which :func:`may_detach` is true, as ``namespace/name``."""
+    return frozenset(pod.key for pod in pods if may_detach(reader, safety, pod))
+
+
+def may_detach_dead_pod(reader: Reader, safety: Safety, pod: Pod) -> bool:
+    """Return whether the unready Pod can be replaced although its PDB refuses the eviction."""
+    if not safety.detaches or pod.ready or _deployment_of(reader, pod) is None:
+        return False
+    is_refused = bool(refusing_budgets(pod, budgets_of(reader, (pod,))))
+    return is_refused and not obstacle_of(reader, pod)
+
+
+def remark_on_detach(reader: Reader, safety: Safety, pod: Pod) -> str:
+    """Return the end of a sentence that says why ``detachPods`` does not help a blocking Pod, or ""."""
+    if not safety.detaches or not needs_extra_pod(reader, safety, pod):
+        return ""
+    obstacle = obstacle_of(reader, pod)
+    return obstacle and f", and the Pod cannot be detached, because {obstacle}"
+
+
+def obstacle_of(reader: Reader, pod: Pod) -> str:
+    """Return why a Deployment's Pod cannot be detached, as a clause that follows "because", or ""."""
+    return _obstacle_in_workload(reader, pod) or obstacle_in_namespace(reader, pod)
+
+
+def _obstacle_in_workload(reader: Reader, pod: Pod) -> str:
+    # An application tolerates an extra Pod if its own releases run one.
+    deployment = _deployment_of(reader, pod)
+    if deployment is not None and deployment.forbids_surge:
+        return f"its Deployment {deployment.forbids_surge}"
+    for volume in pod.volumes:
+        if not volume.ephemeral and reader.is_single_node_claim(pod.namespace, volume.claim):
+            return f"only one node can mount its PersistentVolumeClaim {volume.claim}"
+    detached = _without_hash(pod)
+    for budget in budgets_of(reader, (pod,)):
+        if not pdb_selects_pod(budget, detached):
+            return f"the PodDisruptionBudget selects the label {names.POD_TEMPLATE_HASH_LABEL}"
+    return full_topology(reader, pod)
+
+
+def obstacle_in_namespace(reader: Reader, pod: Pod) -> str:
+    """Return the obstacles that the commands cannot see, and learn from the NodePool's ``detach-check``."""
+    if denial := reader.detach_denial(pod):
+        return denial
+    for service in reader.services(pod.namespace):
+        if _would_leave(service.selector, pod):
+            return f"Service {service.name} selects the label {names.POD_TEMPLATE_HASH_LABEL}"
+    return exceeded_quota(reader, pod)
+
+
+def _would_leave(selector: Selector, pod: Pod) -> bool:
+    return matches(selector, pod.labels) and not matches(selector, _without_hash(pod).labels)
+
+
+def _without_hash(pod: Pod) -> Pod:
+    labels = {key: v for key, v in pod.labels.items() if key != names.POD_TEMPLATE_HASH_LABEL}
+    return replace(pod, labels=labels)
+
+
+def _deployment_of(reader: Reader, pod: Pod) -> Controller | None:
+    name = deployment_name(pod)
+    return reader.controller(pod.namespace, "Deployment", name) if name else None

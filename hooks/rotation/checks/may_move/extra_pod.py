@@ -1,0 +1,65 @@
+"""Finds out beforehand whether a workload has room for one more Pod than it runs now."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from fractions import Fraction
+
+from hooks import names
+from hooks.rotation.model.pods import Pod, PodTerm
+from hooks.rotation.model.quantity import Resources
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.selectors import Requirement, Selector, matches
+from hooks.rotation.successor.node_fit import term_matches_pod
+from hooks.rotation.successor.pod_requests import effective_requests, sum_resources
+
+
+def exceeded_quota(reader: Reader, pod: Pod) -> str:
+    """Return a clause that names a ResourceQuota that would refuse another Pod like this one, or ""."""
+    usage = _quota_usage(pod)
+    for quota in reader.quotas(pod.namespace):
+        for name, left in quota.left.items():
+            if name in usage and usage[name] > left:
+                return f"ResourceQuota {quota.name} has too little of {name} left for an extra Pod"
+    return ""
+
+
+def _quota_usage(pod: Pod) -> Resources:
+    """Return what the Pod uses, under each name that a ResourceQuota can give it."""
+    requests = effective_requests(pod)
+    running = (*pod.containers, *(each for each in pod.init_containers if each.restartable))
+    limits = {**sum_resources(each.limits for each in running), **pod.pod_limits}
+    usage = {"pods": Fraction(1), "count/pods": Fraction(1), **requests}
+    usage |= {f"requests.{name}": amount for name, amount in requests.items()}
+    usage |= {f"limits.{name}": amount for name, amount in limits.items()}
+    return usage
+
+
+def full_topology(reader: Reader, pod: Pod) -> str:
+    """Return a clause about a required anti-affinity that leaves no zone for another Pod, or ""."""
+    for term in pod.anti_affinity:
+        # The successor is a new host.
+        if term.topology_key == names.HOSTNAME_LABEL or not term_matches_pod(term, pod):
+            continue
+        if not _has_free_domain(reader, pod, term):
+            return f"its required podAntiAffinity leaves no {term.topology_key} for an extra Pod"
+    return ""
+
+
+def _has_free_domain(reader: Reader, pod: Pod, term: PodTerm) -> bool:
+    key = term.topology_key
+    hosts = (
+        reader.node(each.node_name) for each in reader.active_pods(pod.namespace, term.selector)
+    )
+    taken = sorted({host.labels.get(key, "") for host in hosts if host is not None})
+    free = (Requirement(key, "Exists"), Requirement(key, "NotIn", tuple(taken)))
+    if reader.some_nodes(Selector(match_expressions=free), 1):
+        return True
+    # Karpenter launches a node in an empty zone if a NodePool lists that zone.
+    return any(_listed_values(pool.requirements, key) - set(taken) for pool in reader.pools())
+
+
+def _listed_values(requirements: Iterable[Requirement], key: str) -> set[str]:
+    own = Selector(match_expressions=tuple(each for each in requirements if each.key == key))
+    named = (value for each in own.match_expressions for value in each.values)
+    return {value for value in named if matches(own, {key: value})}

@@ -1,0 +1,57 @@
+"""Decides when a detached Pod is given back to its ReplicaSet, which then deletes its surplus Pod.
+
+A move detaches one Pod of a Deployment, and keeps it until the move is complete. That one extra Pod lets
+the PodDisruptionBudget release the Deployment's other Pods on the node, one after the other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.writes import RestorePod
+from hooks.rotation.move.progress import Progress, read_members
+
+
+def restore(pods: Iterable[Pod]) -> tuple[RestorePod, ...]:
+    """Return the writes that give those of the Pods back that are detached."""
+    return tuple(RestorePod(p.namespace, p.name) for p in pods if p.detached and not p.deleting)
+
+
+def no_longer_needed(reader: Reader, workload: Progress, old_node: str) -> list[Pod]:
+    """Return the workload's detached Pods that a move in progress gives back now."""
+    return [
+        pod
+        for pod in workload.detached
+        if _is_outdated(reader, pod) or _has_served_its_return(workload, pod, old_node)
+    ]
+
+
+def _is_outdated(reader: Reader, pod: Pod) -> bool:
+    """Return whether a release or a scale-down has ended all other Pods of the Pod's version."""
+    replica_set = reader.controller(pod.namespace, "ReplicaSet", pod.controller_name)
+    return replica_set is None or not replica_set.wanted
+
+
+def _has_served_its_return(workload: Progress, pod: Pod, old_node: str) -> bool:
+    if not workload.record.has_failed:
+        return False
+    # A dead Pod that has been detached stays until the workload is complete without it.
+    if pod.node_name != old_node:
+        return not workload.missing
+    # The ReplicaSet could mistake a Pod that is Ready between two crashes for the better one.
+    return not any(each.pod.ready for each in workload.returnable)
+
+
+def detached_by_move(reader: Reader, claim: Claim) -> list[Pod]:
+    """Return the Pods that the NodeClaim's move has detached, even if its record has been damaged."""
+    found = {pod.key: pod for pod in reader.pods_on(claim.node_name) if pod.detached}
+    move = claim.move
+    if isinstance(move, MoveState):
+        for record in (each for each in move.workloads if each.has_failed):
+            members = read_members(reader, record.workload, (move.successor,))
+            found |= {pod.key: pod for pod in members.detached if pod.is_newer(move.started)}
+    return list(found.values())

@@ -1,0 +1,35 @@
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: noderotation-hooks-detach-pods
+  labels:
+    app.kubernetes.io/name: noderotation
+    app.kubernetes.io/component: hooks
+    app.kubernetes.io/part-of: noderotation
+rules:
+  # The hook server changes two labels and one owner of a Pod, in order to take the Pod out of its ReplicaSet
+  # and to give it back. RBAC cannot restrict a patch to these fields (docs/reference/security.md).
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [patch]
+  # Before it detaches a Pod, the hook server checks that the namespace has room for an extra Pod.
+  - apiGroups: [""]
+    resources: [resourcequotas]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: noderotation-hooks-detach-pods
+  labels:
+    app.kubernetes.io/name: noderotation
+    app.kubernetes.io/component: hooks
+    app.kubernetes.io/part-of: noderotation
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: noderotation-hooks-detach-pods
+subjects:
+  - kind: ServiceAccount
+    name: noderotation-hooks
+    namespace: node-rotation-system

@@ -1,0 +1,39 @@
+"""Checks that no Pod has been left outside its ReplicaSet, where it would never get a new release."""
+
+from __future__ import annotations
+
+from hooks import names
+from hooks.cluster.parsing import parse_named
+from hooks.cluster.resources import PODS
+from hooks.protocol.core import parse_pod_leniently
+from hooks.protocol.karpenter import parse_nodepool
+from hooks.rotation.cleanup.sweep import is_left_detached
+from hooks.rotation.model.name_lists import format_name_list
+from noderotation.doctor.installation import MAX_OBJECTS, Installation
+from noderotation.doctor.results import Outcome, failed, passed
+
+
+def check_detached_pods(installation: Installation) -> Outcome | None:
+    """Return whether noderotation will give back each detached Pod, or None if there is no such Pod."""
+    listed = installation.client.first(PODS.collection_path(), MAX_OBJECTS, labels=names.DETACHED)
+    pods = [pod for pod in map(parse_pod_leniently, listed) if pod.detached and not pod.deleting]
+    if not pods:
+        return None
+    fix = "Run `noderotation sweep`, or install noderotation again."
+    if (
+        installation.controllers.get(f"DecoratorController {names.DECORATOR_CONTROLLER}")
+        is not None
+    ):
+        pools = [parse_named(parse_nodepool, "NodePool", each) for each in installation.nodepools]
+        pods = [pod for pod in pods if is_left_detached(pod, pools)]
+        fix = (
+            "Make sure that the hook server may patch Pods, and restart it: `kubectl rollout restart"
+            f" -n {installation.namespace} deployment/noderotation-hooks`."
+        )
+    if not pods:
+        return passed("Each detached Pod belongs to a move or a repair in progress.")
+    return failed(
+        "These Pods are detached from their ReplicaSets, so no release replaces them:"
+        f" {format_name_list([pod.key for pod in pods], 5)}.",
+        fix,
+    )

@@ -1,0 +1,81 @@
+"""The rules of the verdict that concern the Pods that noderotation takes out of their ReplicaSets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.objects import (
+    Obj,
+    is_terminating,
+    labels_of,
+    name_of,
+    namespace_of,
+)
+from tests.twin.clusters import HOUR, MINUTE
+from tests.twin.timeline import Life, Timeline, is_serving, node_of, time_of
+
+_LONGEST_TRIAL = HOUR
+"""How long a dead Pod may stay detached. No Pod of the catalogue that recovers at all takes so long."""
+
+
+def is_detached(pod: Obj) -> bool:
+    return "noderotation.io/detached" in labels_of(pod)
+
+
+def misused_detaches(run: Timeline) -> Iterator[str]:
+    """Yield each Pod that was detached without a reason, or that stayed detached after its reason ended."""
+    for life in run.lives("Pod"):
+        first = life.first(is_detached)
+        if first is None:
+            continue
+        pod = first.obj
+        what = f"Pod {name_of(pod)} was detached on {first.at:%a %d %b %H:%M}"
+        last = max(
+            each.at for each in life if is_detached(each.obj) and not is_terminating(each.obj)
+        )
+        later = (each.at for each in life if each.at >= last and not _stays_detached(each.obj))
+        ended = next(later, run.end_of(life))
+        moves = [each for each in run.moves if each.at <= last <= each.end]
+        moves = [e for e in moves if e.node == node_of(pod) or namespace_of(pod) in e.failed]
+        if not _was_refused(run, pod, first.at):
+            yield f"{what}, although its PDB was open"
+        elif moves:
+            if ended > _end_of_need(run, life, max(each.end for each in moves)):
+                yield f"{what}, and stayed so after its move"
+        elif problem := _problem_of_repair(run, pod, first.at, ended):
+            yield f"{what} outside a move, {problem}"
+
+
+def _stays_detached(pod: Obj) -> bool:
+    return is_detached(pod) and not is_terminating(pod)
+
+
+def _was_refused(run: Timeline, pod: Obj, at: datetime) -> bool:
+    own = (
+        e for e in run.lives("PodDisruptionBudget") if namespace_of(e[0].obj) == namespace_of(pod)
+    )
+    # The PDB can close in the same instant.
+    states = (
+        obj for life in own for obj in (life.before(at), *(e.obj for e in life if e.at == at))
+    )
+    return any(each and not each.get("status", {}).get("disruptionsAllowed") for each in states)
+
+
+def _end_of_need(run: Timeline, pod: Life, move_ended: datetime) -> datetime:
+    """Return until when the Pod may stay detached. The drain of its node evicts it instead."""
+    drains = (each for each in run.drains if each.node == node_of(pod[-1].obj))
+    return max((move_ended, *(each.gone for each in drains if each.at <= move_ended))) + MINUTE
+
+
+def _problem_of_repair(run: Timeline, pod: Obj, at: datetime, ended: datetime) -> str:
+    claims = run.before("NodeClaim", at + timedelta.resolution)
+    drifted = {each["status"].get("nodeName") for each in claims if is_true(each, "Drifted")}
+    if is_serving(pod) or at - time_of(pod) < 15 * MINUTE:
+        return "although it was not dead"
+    if node_of(pod) not in drifted:
+        return "although its node was not Drifted"
+    if not any(name_of(pod) in each for each in run.messages("DeadPodEvicted")):
+        return "and no Event said why"
+    return f"and stayed so for {ended - at}" if ended - at > _LONGEST_TRIAL else ""
