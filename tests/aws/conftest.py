@@ -70,6 +70,7 @@ def new_night(
     """Run noderotation, and yield a function that begins a scenario with a given name."""
     installation.allow_evictions()
     installation.allow_patches()
+    installation.allow_detaching()
     with HookServer(plane, installation) as server, recommended_drain(plane, installation):
         yield lambda name: AwsNight(RealStage(name, plane, history, server, crowded=True), cloud)
 

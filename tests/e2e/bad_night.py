@@ -105,7 +105,7 @@ class BadNight:
         self.stage.api.patch("NodeClaim", self._claims[0], due)
         policy = recommended_policy(self.stage.name, self.stage.now())
         # The nodes are seconds old. With a soak, even their own template would count as untested.
-        policy["spec"]["safety"] = {"canarySoak": "0s", "recoveryTimeout": recovery_timeout}
+        policy["spec"]["safety"] |= {"canarySoak": "0s", "recoveryTimeout": recovery_timeout}
         policy["spec"]["surge"]["cooldownAfter"] = "0s"
         policy["spec"] |= {"manageBudgets": self._manages_budgets, **spec}
         self.stage.api.apply_objects(policy)

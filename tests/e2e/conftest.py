@@ -128,6 +128,7 @@ def server(plane: ControlPlane, installation: Installation) -> Iterator[HookServ
     """The hook server of all scenarios that leave it alone."""
     installation.allow_evictions()
     installation.allow_patches()
+    installation.allow_detaching()
     with HookServer(plane, installation) as running:
         yield running
 

@@ -25,7 +25,7 @@ from tests.e2e.credentials import CONTROLLER
 from tests.e2e.front import EVERYBODY, Front
 from tests.e2e.processes import Child, answers, free_ports
 from tests.e2e.programs import metacontroller
-from tests.manifest_files import MANAGE_BUDGETS, MOVE_FIRST, OVERLAYS
+from tests.manifest_files import DETACH_PODS, MANAGE_BUDGETS, MOVE_FIRST, OVERLAYS
 from tests.scenarios.policies import policy
 
 HERE = Path(__file__).parent
@@ -76,6 +76,11 @@ class Installation:
         """Install the ClusterRole that ``manageBudgets`` needs, unless it is installed."""
         if MANAGE_BUDGETS[0] not in self._added:
             self.add(*MANAGE_BUDGETS)
+
+    def allow_detaching(self) -> None:
+        """Install the ClusterRole that ``safety.detachPods`` needs, unless it is installed."""
+        if DETACH_PODS[0] not in self._added:
+            self.add(*DETACH_PODS)
 
     def manifests(self) -> list[Object]:
         """The shipped manifests, pointed to the hook server of these tests, and what was added."""

@@ -35,6 +35,7 @@ def server_with(
 ) -> Iterator[HookServer]:
     installation.allow_evictions()
     installation.allow_patches()
+    installation.allow_detaching()
     with HookServer(plane, installation, pools) as server:
         server.kill()
         server.start(settings)

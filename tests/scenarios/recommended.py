@@ -43,6 +43,7 @@ def recommended_policy(pool: str, now: datetime) -> Object:
         "rotateAhead": True,
         "rotateDrifted": True,
         "manageBudgets": True,
+        "safety": {"detachPods": True},
         "surge": {
             "parallelism": "10%",
             "maxUnavailable": "10%",

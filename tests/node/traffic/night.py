@@ -37,18 +37,20 @@ class Night:
         self._name = name
         self._bystanders_pool = servers.bystanders_pool(name)
         self._arm = arm
+        self._servers: Sequence[servers.Workload] = ()
         self._workloads: list[Object] = []
         self._old_claim = ""
 
-    def create(self, image: str) -> None:
+    def create(self, image: str, moved: Sequence[servers.Workload]) -> None:
         """Create the NodePools, the workloads and the arm's policy, and wait until all Pods are Ready."""
+        self._servers = (*moved, *servers.BYSTANDERS)
         # The bystanders may run in both NodePools, so they come while only their own exists.
         self._add(self._node_pool(self._bystanders_pool), servers.BYSTANDERS, image)
         wait_until("the bystanders have a node", self._has_placed_bystanders, PATIENCE, every=1)
         nodes = self._node_pool(self._name)
         if self._arm is Arm.EXPIRY:
             nodes["spec"]["template"]["spec"]["expireAfter"] = EXPIRE_AFTER
-        self._add(nodes, servers.MOVED, image)
+        self._add(nodes, moved, image)
         wait_until("all servers are Ready", self.has_all_replicas, PATIENCE, every=1)
         (self._old_claim,) = self._claims(self._name)
         # The next node must not expire during the night.
@@ -78,7 +80,7 @@ class Night:
     def addresses(self) -> dict[str, str]:
         """Return the cluster IP of each workload's Service."""
         found = {}
-        for workload in servers.WORKLOADS:
+        for workload in self._servers:
             service = self._api.get("Service", servers.app_name(self._name, workload), NAMESPACE)
             found[workload.name] = service["spec"]["clusterIP"]
         return found
@@ -91,7 +93,7 @@ class Night:
     def has_all_replicas(self) -> bool:
         """Return whether the workloads have as many Pods as they should, and all are Ready."""
         pods = self.pods()
-        wanted = sum(workload.replicas for workload in servers.WORKLOADS)
+        wanted = sum(workload.replicas for workload in self._servers)
         return len(pods) == wanted and all(is_ready(pod) for pod in pods)
 
     def has_old_node(self) -> bool:
@@ -186,7 +188,7 @@ class Night:
             "failurePause": f"{timers.FAILURE_PAUSE}s",
             "retryBackoff": f"{timers.RETRY_BACKOFF}s",
         }
-        policy["spec"]["safety"] = {
+        policy["spec"]["safety"] |= {
             "recoveryTimeout": f"{timers.RECOVERY_TIMEOUT}s",
             "canarySoak": f"{timers.CANARY_SOAK}s",
         }

@@ -26,17 +26,21 @@ from tests.node.traffic import results, servers, timers
 from tests.node.traffic.client import RATE, Request, send_requests
 from tests.node.traffic.faults import ServersRegistry, crashing_on_new_nodes
 from tests.node.traffic.night import Night
-from tests.node.traffic.results import Arm, Result, Situation, cell_name
+from tests.node.traffic.results import Arm, Result, Situation, cell_name, protected_cell_name
 from tests.shipped.shell import output
 from tests.support.waiting import wait_until
 
-CELLS = [
-    pytest.param(arm, situation, id=cell_name(arm, situation))
+CELLS: list[tuple[str, Arm, Situation, Sequence[servers.Workload]]] = [
+    (cell_name(arm, situation), arm, situation, servers.MOVED)
     # MoveFirst comes first, because only its losses fail the run.
     for arm in (Arm.MOVEFIRST, Arm.DRIFT, Arm.EXPIRY, Arm.SURGE)
     for situation in Situation
     # Karpenter has no command that stops a drain.
     if arm.is_noderotation or situation is not Situation.PAUSE
+]
+CELLS += [
+    (protected_cell_name(Arm.MOVEFIRST, situation), Arm.MOVEFIRST, situation, (servers.PROTECTED,))
+    for situation in (Situation.HEALTHY, Situation.REGISTRY)
 ]
 
 
@@ -45,6 +49,7 @@ def chart_values() -> Sequence[str]:
     return (
         "moveFirst.enabled=true",
         "manageBudgets.enabled=true",
+        "detachPods.enabled=true",
         "drain.enabled=true",
         "drain.protectLastReplica=true",
         "drain.certificate=generated",
@@ -79,23 +84,28 @@ def _other_nodes(plane: ControlPlane) -> None:
 
 @pytest.fixture
 def night(
-    plane: ControlPlane, history: Recorder, _other_nodes: None, arm: Arm, situation: Situation
+    plane: ControlPlane, history: Recorder, _other_nodes: None, cell: str, arm: Arm
 ) -> Iterator[Night]:
-    made = Night(plane.api, history, cell_name(arm, situation), arm)
+    made = Night(plane.api, history, cell, arm)
     yield made
     made.remove()
 
 
-@pytest.mark.parametrize(("arm", "situation"), CELLS)
+@pytest.mark.parametrize(
+    ("cell", "arm", "situation", "moved"), CELLS, ids=[each[0] for each in CELLS]
+)
 def test_a_night(
     plane: ControlPlane,
     night: Night,
     servers_registry: ServersRegistry,
+    *,
+    cell: str,
     arm: Arm,
     situation: Situation,
+    moved: Sequence[servers.Workload],
 ) -> None:
     commit = output("git", "-C", ROOT, "describe", "--always", "--dirty")
-    night.create(f"{servers_registry.address}/server:1")
+    night.create(f"{servers_registry.address}/server:1", moved)
     addresses = night.addresses()
     _check_routing(night)
 
@@ -107,7 +117,7 @@ def test_a_night(
             sending = client.submit(send_requests, addresses, timers.NIGHT)
             if situation is Situation.PAUSE:
                 wait_until("a Pod fails", night.has_met_fault, timers.FAULT, every=1)
-                paused = run_command(plane, "pause", cell_name(arm, situation), "--for=2h")
+                paused = run_command(plane, "pause", cell, "--for=2h")
                 assert paused.status == 0, paused.output
             time.sleep(max(0.0, began + timers.FAULT - time.monotonic()))
         night.restart_failing_pods()
@@ -130,7 +140,7 @@ def test_a_night(
     else:
         assert night.has_met_fault(), f"No Pod met the fault.\n{events}"
     assert night.has_all_replicas(), f"The workloads have not recovered.\n{events}"
-    results.save(cell_name(arm, situation), result)
+    results.save(cell, result)
 
     if arm is Arm.MOVEFIRST:
         losers = {name for name, count in result.failed.items() if count}

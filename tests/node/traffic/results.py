@@ -38,6 +38,7 @@ WORKLOAD_TITLES = {
     "single": "A single replica",
     "two": "Two replicas on one node",
     "three": "Three replicas with a PDB",
+    "protected": "Two replicas with minAvailable: 2",
     "stateful": "A single StatefulSet",
     "by-single": "A bystander Deployment",
     "by-stateful": "A bystander StatefulSet",
@@ -61,6 +62,11 @@ def cell_name(arm: Arm, situation: Situation) -> str:
     return f"{arm.name}-{situation.name}".lower()
 
 
+def protected_cell_name(arm: Arm, situation: Situation) -> str:
+    """Return the name of the night on which only the workload ``protected`` runs on the old node."""
+    return f"{cell_name(arm, situation)}-pdb"
+
+
 def save(cell: str, result: Result) -> None:
     """Write a result to the folder from which the launcher copies it to the checkout."""
     folder = layout.folder() / layout.RESULTS
@@ -80,9 +86,11 @@ def table(results: Mapping[str, Result]) -> str:
     rows = [["Situation", "Workload", *(arm.value for arm in Arm)], ["---"] * (len(Arm) + 2)]
     for situation in Situation:
         nights = [results.get(cell_name(arm, situation)) for arm in Arm]
+        own_nights = [results.get(protected_cell_name(arm, situation)) for arm in Arm]
         heading = situation.value
         for workload, title in WORKLOAD_TITLES.items():
-            counts = [_describe_count(night, workload) for night in nights]
+            measured = own_nights if workload == "protected" else nights
+            counts = [_describe_count(night, workload) for night in measured]
             rows.append([heading, title, *counts])
             heading = ""
         rows.append(["", "*Was the node replaced?*", *map(_describe_replacement, nights)])

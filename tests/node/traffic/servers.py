@@ -21,24 +21,27 @@ CRASH_FILE = f"{FAULTS}/crash"
 
 @dataclass(frozen=True)
 class Workload:
-    """A workload with a Service. If ``is_spread``, it has a PDB, and each Pod has its own node."""
+    """A workload with a Service. If ``is_spread``, each Pod has its own node."""
 
     name: str
     replicas: int
     kind: str = "Deployment"
     cpu: str = "300m"
     is_spread: bool = False
+    pdb: Object | None = None
 
 
 STATEFUL = Workload("stateful", 1, "StatefulSet")
-MOVED = (Workload("single", 1), Workload("three", 3, is_spread=True), Workload("two", 2), STATEFUL)
+_SPREAD = Workload("three", 3, is_spread=True, pdb={"maxUnavailable": 1})
+MOVED = (Workload("single", 1), _SPREAD, Workload("two", 2), STATEFUL)
 """The workloads of the node that is replaced. They request 75 % of its CPUs."""
 BYSTANDERS = (
     Workload("by-single", 1, cpu="650m"),
     Workload("by-stateful", 1, "StatefulSet", cpu="650m"),
 )
 """The workloads of the second node. Neither fits on the old node, but both fit beside two moved Pods."""
-WORKLOADS = (*MOVED, *BYSTANDERS)
+PROTECTED = Workload("protected", 2, cpu="750m", pdb={"minAvailable": 2})
+"""It has nights of its own, because it blocks every drain, and beside others it is never the scout."""
 
 
 def bystanders_pool(pool: str) -> str:
@@ -75,13 +78,13 @@ def manifests(pool: str, workload: Workload, image: str, *, graceful_drain: bool
         "metadata": metadata,
         "spec": {"selector": labels, "ports": [{"port": 80, "targetPort": PORT}]},
     }
-    if not workload.is_spread:
+    if workload.pdb is None:
         return [controller, service]
     budget = {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
         "metadata": metadata,
-        "spec": {"maxUnavailable": 1, "selector": {"matchLabels": labels}},
+        "spec": {**workload.pdb, "selector": {"matchLabels": labels}},
     }
     return [controller, service, budget]
 
