@@ -75,7 +75,7 @@ KUBELET: Final = "sandbox.noderotation.io/kubelet"
 """On a Node: with the value ``dead`` its Pods stay as they are."""
 DEAD: Final = "dead"
 _NEVER: Final = "never"
-_WORKLOAD_KINDS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job"})
+_WORKLOAD_KINDS: Final = frozenset({"ReplicaSet", "Deployment", "StatefulSet", "Job"})
 _FIRST_BACK_OFF: Final = timedelta(seconds=10)
 _LONGEST_BACK_OFF: Final = timedelta(minutes=5)
 
