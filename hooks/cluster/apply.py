@@ -302,6 +302,9 @@ class Applier:
             pod = parse_optional(parse_pod, f"Pod {write.name}", obj)
             if obj is None or pod is None or not pod.detached or pod.deleting:
                 return None
+            with suppress(_DeniedError, Unavailable):
+                if write.has_failed and not self._evict(pod):
+                    return None
             operations = restore_patch(self._api.get_one, obj)
             if not operations:
                 self._evict(pod)

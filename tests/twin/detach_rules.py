@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import datetime, timedelta
+from itertools import dropwhile, groupby
 
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.objects import (
@@ -13,6 +14,7 @@ from noderotation.simulator.cluster.objects import (
     name_of,
     namespace_of,
 )
+from noderotation.simulator.cluster.store.store import StoreEvent
 from tests.twin.clusters import HOUR, MINUTE
 from tests.twin.timeline import Life, Timeline, is_serving, node_of, time_of
 
@@ -27,25 +29,25 @@ def is_detached(pod: Obj) -> bool:
 def misused_detaches(run: Timeline) -> Iterator[str]:
     """Yield each Pod that was detached without a reason, or that stayed detached after its reason ended."""
     for life in run.lives("Pod"):
-        first = life.first(is_detached)
-        if first is None:
-            continue
-        pod = first.obj
-        what = f"Pod {name_of(pod)} was detached on {first.at:%a %d %b %H:%M}"
-        last = max(
-            each.at for each in life if is_detached(each.obj) and not is_terminating(each.obj)
-        )
-        later = (each.at for each in life if each.at >= last and not _stays_detached(each.obj))
-        ended = next(later, run.end_of(life))
-        moves = [each for each in run.moves if each.at <= last <= each.end]
-        moves = [e for e in moves if e.node == node_of(pod) or namespace_of(pod) in e.failed]
-        if not _was_refused(run, pod, first.at):
-            yield f"{what}, although its PDB was open"
-        elif moves:
-            if ended > _end_of_need(run, life, max(each.end for each in moves)):
-                yield f"{what}, and stayed so after its move"
-        elif problem := _problem_of_repair(run, pod, first.at, ended):
-            yield f"{what} outside a move, {problem}"
+        for is_out, group in groupby(life, lambda each: _stays_detached(each.obj)):
+            if is_out and (problem := _problem_of_detach(run, life, next(group))):
+                yield problem
+
+
+def _problem_of_detach(run: Timeline, life: Life, first: StoreEvent) -> str:
+    pod = first.obj
+    what = f"Pod {name_of(pod)} was detached on {first.at:%a %d %b %H:%M}"
+    since = dropwhile(lambda each: each is not first, life)
+    ended = next((each.at for each in since if not _stays_detached(each.obj)), run.end_of(life))
+    moves = [each for each in run.moves if each.at <= ended and first.at <= each.end]
+    moves = [e for e in moves if e.node == node_of(pod) or namespace_of(pod) in e.failed]
+    if not _was_refused(run, pod, first.at):
+        return f"{what}, although its PDB was open"
+    if moves:
+        is_late = ended > _end_of_need(run, life, max(each.end for each in moves))
+        return f"{what}, and stayed so after its move" if is_late else ""
+    problem = _problem_of_repair(run, pod, first.at, ended)
+    return problem and f"{what} outside a move, {problem}"
 
 
 def _stays_detached(pod: Obj) -> bool:

@@ -114,6 +114,18 @@ def test_dead_pods_that_a_pdb_keeps_are_detached_and_no_node_is_rotated_by_day()
     assert list(misused_detaches(run)) == []
 
 
+@pytest.mark.long
+def test_a_pod_stays_detached_while_later_repairs_of_its_workload_are_recorded() -> None:
+    fixed = PINNED + 2 * HOUR
+    images = (bad_image(DAWN), bad_image(PINNED, image="also-bad"), image(fixed))
+    run = play(moving_cluster(*shops(2, pdb="IfHealthyBudget"), *images, until=fixed + HOUR))
+    pods = [life for life in run.lives("Pod") if namespace_of(life[0].obj).startswith("shop")]
+    replacements = [life for life in pods if life[0].at >= MONDAY + fixed]
+    assert replacements
+    assert all(life.first(is_serving) for life in replacements)
+    assert (unready_pods(run, fixed + 30 * MINUTE), list(misused_detaches(run))) == ([], [])
+
+
 def packed(*arrivals: Arrival, until: timedelta) -> Cluster:
     """Return a cluster in which Karpenter's consolidation moves no Pod."""
     return replace(recommended(*arrivals, until=until), consolidation="WhenEmpty")

@@ -56,7 +56,7 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     moved = (reader.claim(claim.name) for claim in orphaned if claim.has_begun_move)
     for claim in (claim for claim in moved if claim and claim.has_begun_move):
         writes.append(UndoRestarts(claim.node_name, obs.now))
-        writes += restore(detached_by_move(reader, claim))
+        writes += restore(detached_by_move(reader, claim), claim.node_name)
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
     # Nodes are cleaned up without a log line. Each NodeClaim is logged as a warning, because noderotation
     # never leaves a NodeClaim in this state, even if it crashes.

@@ -219,6 +219,9 @@ class RestorePod:
 
     namespace: str
     name: str
+    has_failed: bool = False
+    """Whether the Pod is evicted instead, if its PDB allows that by now. The ReplicaSet would prefer a Pod
+    that is Ready between two crashes to its younger replacement."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,9 +16,10 @@ from hooks.rotation.model.writes import RestorePod
 from hooks.rotation.move.progress import Progress, read_members
 
 
-def restore(pods: Iterable[Pod]) -> tuple[RestorePod, ...]:
-    """Return the writes that give those of the Pods back that are detached."""
-    return tuple(RestorePod(p.namespace, p.name) for p in pods if p.detached and not p.deleting)
+def restore(pods: Iterable[Pod], old_node: str | None) -> tuple[RestorePod, ...]:
+    """Return the writes that end the detach of these Pods. Those outside a move's old node have failed."""
+    detached = (pod for pod in pods if pod.detached and not pod.deleting)
+    return tuple(RestorePod(p.namespace, p.name, p.node_name != old_node) for p in detached)
 
 
 def no_longer_needed(reader: Reader, workload: Progress, old_node: str) -> list[Pod]:
@@ -42,8 +43,10 @@ def _has_served_its_return(workload: Progress, pod: Pod, old_node: str) -> bool:
     # A dead Pod that has been detached stays until the workload is complete without it.
     if pod.node_name != old_node:
         return not workload.missing
-    # The ReplicaSet could mistake a Pod that is Ready between two crashes for the better one.
-    return not any(each.pod.ready for each in workload.returnable)
+    # The ReplicaSet would delete a starting Pod, and keep one that is Ready between two crashes.
+    unready = {each.pod.key for each in workload.returnable if not each.pod.ready}
+    is_starting = any(not each.ready and each.key not in unready for each in workload.on_old_node)
+    return not is_starting and len(unready) == len(workload.returnable)
 
 
 def detached_by_move(reader: Reader, claim: Claim) -> list[Pod]:

@@ -53,7 +53,7 @@ def _abandon_move(view: View) -> tuple[Write, ...]:
 
 def _undo_move(rotation: Rotation) -> tuple[Write, ...]:
     claim = rotation.claim
-    detached = restore(detached_by_move(rotation.reader, claim))
+    detached = restore(detached_by_move(rotation.reader, claim), claim.node_name)
     return (UndoRestarts(claim.node_name, rotation.now), *detached)
 
 
@@ -106,7 +106,7 @@ def deleted_by_others(rotation: Rotation) -> Decision:
     # The drain evicts the old node's detached Pods. Given back, one would cost its replacement its place.
     claim = rotation.claim
     detached = detached_by_move(rotation.reader, claim) if claim.has_begun_move else ()
-    elsewhere = restore(pod for pod in detached if pod.node_name != claim.node_name)
+    elsewhere = restore((p for p in detached if p.node_name != claim.node_name), claim.node_name)
     return Decision(
         Step.DELETED_BY_OTHERS,
         Reason.ROTATION_EXPIRED,

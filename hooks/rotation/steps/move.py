@@ -274,7 +274,7 @@ def keep_moving(rotation: MovingRotation, move: MoveState, writes: tuple[Write, 
         Reason.MOVING_PODS,
         detail,
         claim=rotation.claim.name,
-        writes=(*writes, *restore(rotation.pods_to_restore)),
+        writes=(*writes, *restore(rotation.pods_to_restore, rotation.claim.node_name)),
         move=move,
         resync_after=poll_delay(rotation, move),
         reports=(

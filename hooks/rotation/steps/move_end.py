@@ -128,7 +128,7 @@ def _end_return(rotation: GovernedRotation, cleanup: tuple[Write, ...]) -> Decis
 
 def _undo(rotation: GovernedRotation) -> tuple[Write, ...]:
     restarts = UndoRestarts(rotation.claim.node_name, rotation.now)
-    detached = restore(detached_by_move(rotation.reader, rotation.claim))
+    detached = restore(detached_by_move(rotation.reader, rotation.claim), rotation.claim.node_name)
     return (rotation.claim_precondition(), *uncordon_old_node(rotation), restarts, *detached)
 
 

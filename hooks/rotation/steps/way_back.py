@@ -98,7 +98,7 @@ def go_back(rotation: MovingRotation) -> Decision:
         closed=going_back.nodes_to_avoid(rotation.reader, move, returning, claim, claims, now),
     )
     writes = (*store(rotation, move), *uncordon_old_node(rotation))
-    writes += restore(rotation.pods_to_restore)
+    writes += restore(rotation.pods_to_restore, claim.node_name)
     if any(each.is_restarted for each in workloads):
         writes += (UndoRestarts(claim.node_name, now),)
     # The scheduler must have seen the taints before it places a Pod again.

@@ -92,6 +92,19 @@ def test_pods_that_crash_during_the_soak_come_back_although_the_pdb_keeps_them(p
     assert (len(at_the_end(run, "Pod", "web")), strays(run, "web")) == (2, [])
 
 
+@pytest.mark.parametrize(
+    ("replicas", "start", "lasts"), [(2, "6m", "4m"), (4, "1m", "3m"), (4, "1m", "4m")]
+)
+def test_a_pod_that_is_ready_between_its_crashes_does_not_outlast_its_replacement(
+    replicas: int, start: str, lasts: str
+) -> None:
+    web = service("web", replicas, pdb={"minAvailable": replicas}, annotations={READY_AFTER: start})
+    leak = partial(incidents.leaking_image, repair=1000 * DAY, lasts=lasts)
+    run = night(web, Arrival("leak", leak, 20 * MINUTE), like=DETACHING, until=4 * HOUR)
+    assert (hosts(run, "web"), strays(run, "web")) == (old_nodes(run), [])
+    assert not any("kubectl delete" in each for each in run.messages("MoveReturned"))
+
+
 def test_replacements_that_hang_during_the_soak_come_back_too() -> None:
     def hang(it: App) -> None:
         for pod in it.pods():

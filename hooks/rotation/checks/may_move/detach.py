@@ -6,14 +6,14 @@ replacement. That extra Pod opens the PDB, so the PDB is never violated. Restori
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from hooks import names
 from hooks.rotation.checks.may_move.budgets import deployment_name, read_budgets
 from hooks.rotation.checks.may_move.extra_pod import exceeded_quota, full_topology
 from hooks.rotation.model.eviction import refusing_budgets
-from hooks.rotation.model.pods import Controller, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import Budget, Controller, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, budgets_of
 from hooks.rotation.model.selectors import Selector, matches
@@ -23,7 +23,10 @@ def needs_extra_pod(reader: Reader, safety: Safety, pod: Pod) -> bool:
     """Return whether the Pod is one of several of a Deployment, whose PDB only a further Pod would open."""
     if not pod.ready or deployment_name(pod) is None:
         return False
-    budgets = read_budgets(reader, safety, (pod,))
+    return _lacks_one_pod(reader, pod, read_budgets(reader, safety, (pod,)))
+
+
+def _lacks_one_pod(reader: Reader, pod: Pod, budgets: Sequence[Budget]) -> bool:
     if len(budgets) != 1 or not budgets[0].opens_with_extra_pod:
         return False
     # The graceful drain replaces an only Pod, and can also stop it first if it has a lock.
@@ -42,8 +45,8 @@ def detachable_pods(reader: Reader, safety: Safety, pods: Iterable[Pod]) -> froz
 
 
 def may_detach_dead_pod(reader: Reader, safety: Safety, pod: Pod) -> bool:
-    """Return whether the unready Pod can be replaced although its PDB refuses the eviction."""
-    if not safety.detaches or pod.ready or _deployment_of(reader, pod) is None:
+    """Return whether the failed Pod can be replaced although its PDB refuses the eviction."""
+    if not safety.detaches or _deployment_of(reader, pod) is None:
         return False
     is_refused = bool(refusing_budgets(pod, budgets_of(reader, (pod,))))
     return is_refused and not obstacle_of(reader, pod)
@@ -84,7 +87,19 @@ def obstacle_in_namespace(reader: Reader, pod: Pod) -> str:
     for service in reader.services(pod.namespace):
         if _would_leave(service.selector, pod):
             return f"Service {service.name} selects the label {names.POD_TEMPLATE_HASH_LABEL}"
-    return exceeded_quota(reader, pod)
+    return exceeded_quota(reader, _extra_pods(reader, pod)) if reader.quotas(pod.namespace) else ""
+
+
+def _extra_pods(reader: Reader, pod: Pod) -> list[Pod]:
+    """Return the Pod, and one of each Deployment beside it that will need an extra Pod at the same time."""
+    beside = [each for each in reader.pods_on(pod.node_name) if each.namespace == pod.namespace]
+    served = {deployment_name(each) for each in beside if each.detached} | {deployment_name(pod)}
+    needy = {
+        deployment_name(each): each
+        for each in beside
+        if pod.ready and each.ready and _lacks_one_pod(reader, each, budgets_of(reader, (each,)))
+    }
+    return [pod, *(each for name, each in needy.items() if name not in served)]
 
 
 def _would_leave(selector: Selector, pod: Pod) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from fractions import Fraction
 
 from hooks import names
@@ -14,13 +14,14 @@ from hooks.rotation.successor.node_fit import term_matches_pod
 from hooks.rotation.successor.pod_requests import effective_requests, sum_resources
 
 
-def exceeded_quota(reader: Reader, pod: Pod) -> str:
-    """Return a clause that names a ResourceQuota that would refuse another Pod like this one, or ""."""
-    usage = _quota_usage(pod)
-    for quota in reader.quotas(pod.namespace):
+def exceeded_quota(reader: Reader, pods: Sequence[Pod]) -> str:
+    """Return a clause that names a ResourceQuota that would refuse a copy of each of the Pods, or ""."""
+    usage = sum_resources(map(_quota_usage, pods))
+    wanted = f"{len(pods)} extra Pods, one for each Deployment" if pods[1:] else "an extra Pod"
+    for quota in reader.quotas(pods[0].namespace):
         for name, left in quota.left.items():
             if name in usage and usage[name] > left:
-                return f"ResourceQuota {quota.name} has too little of {name} left for an extra Pod"
+                return f"ResourceQuota {quota.name} has too little of {name} left for {wanted}"
     return ""
 
 

@@ -52,7 +52,7 @@ def obstacle_to_eviction(
         return Obstacle("the NodePool has no capacity for its replacement")
     # A Pod that is Ready between its crashes is evicted only during the next one.
     refusing = refusing_budgets(pod, budgets_of(reader, (pod,)))
-    if refusing and not may_detach_dead_pod(reader, policy.safety, pod):
+    if refusing and (pod.ready or not may_detach_dead_pod(reader, policy.safety, pod)):
         cause = f"PodDisruptionBudget {refusing[0].key} refuses that"
         return Obstacle(cause, needs_a_drain=True)
     return None

@@ -67,7 +67,7 @@ def review_repairs(view: View) -> Upkeep:
     finished = finished_trials(view, () if review.record is None else review.record.evictions)
     return Upkeep(
         changes,
-        writes=(*restore(finished), *(_eviction_of(view, cure) for cure in review.due)),
+        writes=(*restore(finished, None), *(_eviction_of(view, cure) for cure in review.due)),
         events=tuple(events),
         # Changes to Pods cause no sync.
         resync_after=_BUSY_TURN if is_evicting(view.obs) else DEFAULT_RESYNC_DELAY,
