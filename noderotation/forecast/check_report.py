@@ -274,11 +274,11 @@ def _ignored_settings(policy: Policy) -> Iterator[Finding]:
             "policy. Set rotateDrifted to true, or remove spec.drift.",
             "spec.drift",
         )
-    if policy.safety.detaches and not (policy.move_first or policy.rotate_drifted):
+    if policy.safety.detaches and not policy.move_first:
         yield warning(
             ObjectCode.SETTING_IGNORED,
-            "spec.safety.detachPods has no effect, because only a move or a repair detaches a Pod. Set "
-            "strategy to MoveFirst, or remove the field.",
+            "spec.safety.detachPods unblocks no node, because only the strategy MoveFirst detaches a healthy"
+            " Pod. Set strategy to MoveFirst, or remove the field.",
             "spec.safety.detachPods",
         )
 

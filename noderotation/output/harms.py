@@ -295,6 +295,8 @@ def _outage_cause(
     if code in {SINGLE_REPLICA, pod_risks.REPLICAS_ON_ONE_NODE}:
         best = report.fleet.possible_protection(pods[0], is_single=is_single)
         advice = f"{advice.removesuffix('.')}{drain_hint(report.fleet, best, is_single=is_single)}."
+    if outage.life.missed and not is_single:
+        advice = with_advice_on_protection(advice, outage.life.load, (pod.key for pod in pods))
     return code, advice
 
 

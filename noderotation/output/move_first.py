@@ -55,7 +55,7 @@ def describe_move(progress: RotationProgress) -> str:
     else:
         text = (
             f"NodeClaim {claim.name} has been moving its Pods for {roughly(progress.elapsed)}:"
-            f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} evicted."
+            f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} evicted or detached."
         )
     if move.has_next_round and move.is_advancing:
         text += " The other Pods follow in a later round, onto another new node."

@@ -192,7 +192,11 @@ def test_a_move_in_progress_is_shown_and_followed() -> None:
     assert "reserved for the move of NodeClaim a" in text
     assert "drain" not in text.lower()
     for output in (text, prose("plan -o html --for 1d", *world)):
-        assert f"for 2m: 1 of 3 Pods evicted. noderotation is waiting for {MOVE.awaited}." in output
+        assert (
+            f"1 of 3 Pods evicted or detached. noderotation is waiting for {MOVE.awaited}."
+            in output
+        )
+        assert "for 2m: 1 of 3" in output
     (rotation,) = planned(*world)["rotations"]
     assert (rotation["move"]["start"], rotation["drainStart"]) == (at("-2m"), at("7m"))
 
@@ -254,7 +258,7 @@ def test_single_pods_overlap_once_the_scout_is_on_the_successor(host: str, end: 
 
 def test_a_round_says_that_other_pods_follow() -> None:
     text = prose("status --all", *moving(replace(MOVE, has_next_round=True)))
-    assert "1 of 3 Pods evicted. The other Pods follow in a later round" in text
+    assert "1 of 3 Pods evicted or detached. The other Pods follow in a later round" in text
 
 
 def test_a_return_in_progress_is_shown_once_with_its_cause_and_the_expiry() -> None:

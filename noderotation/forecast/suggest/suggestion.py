@@ -349,7 +349,7 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
         "Consider drift.repairOutsideWindows for {}. Pinning a good image then ends an outage.": [
             e for e, policy in new if policy.rotate_drifted and not policy.repairs_outside_windows
         ],
-        "Consider safety.detachPods for {}. A closed PDB then blocks no Deployment's Pods.": [
+        "Consider safety.detachPods for {}, to move past strict PDBs. It needs to patch Pods.": [
             e for e, policy in new if policy.move_first and not policy.safety.detaches and e.current
         ],
         "Only reserved capacity is allowed in {}. If no reserved instance is spare, use --recreate.": [

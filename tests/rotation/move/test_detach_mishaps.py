@@ -133,7 +133,7 @@ def test_doctor_finds_the_detached_pod_and_sweep_gives_it_back() -> None:
         seen.append(_verdict_of_doctor(it))
         _remove_noderotation(it)
         seen.append(_verdict_of_doctor(it))
-        assert it.command("sweep", "--dry-run").status == 0
+        assert "would be given back" in " ".join(it.command("sweep", "--dry-run").output.split())
         assert any(map(is_detached, it.pods()))
         assert it.command("sweep", "--yes").status == 0
         seen.append(_verdict_of_doctor(it))

@@ -28,6 +28,7 @@ from tests.rotation.move.nights import (
     night,
     remaining_old_nodes,
     service,
+    with_features,
 )
 from tests.scenarios.manifests import ZONES
 from tests.twin.apps import SMALL, App
@@ -130,6 +131,37 @@ def test_a_quota_with_room_for_one_pod_is_enough() -> None:
 
     run = night(WEB, Arrival("web", limit, 10 * MINUTE), like=DETACHING)
     assert (remaining_old_nodes(run), fewest_ready(run, "web")) == ([], 2)
+
+
+def _two_deployments(pods: int) -> Arrival:
+    def create(it: App) -> None:
+        it.create("v1", "ResourceQuota", {"hard": {"pods": str(pods)}})
+        for member in "ab":
+            template = it.template(SMALL)
+            template["metadata"]["labels"]["member"] = member
+            it.deploy(2, template)
+            selector = {"selector": {"matchLabels": {"member": member}}}
+            it.create("policy/v1", "PodDisruptionBudget", selector | BOTH_PODS, name=member)
+
+    return Arrival("web", create, ZERO)
+
+
+def test_each_deployment_needs_its_own_room_in_a_quota() -> None:
+    assert "left for 2 extra Pods" in status_of_blocked_night(_two_deployments(pods=5))
+    run = night(_two_deployments(pods=6), like=DETACHING)
+    assert (len(run.moves), remaining_old_nodes(run), fewest_ready(run, "web")) == (1, [], 4)
+
+
+def test_with_another_strategy_check_names_move_first() -> None:
+    printed = []
+
+    def read(it: App) -> None:
+        printed.append(printed_by(it, "check"))
+
+    surge = with_features(DETACHING, strategy="Surge")
+    run = night(WEB, Arrival("check", read, 110 * MINUTE), like=surge)
+    assert (ever_detached(run), len(remaining_old_nodes(run))) == ([], 1)
+    assert "only the strategy MoveFirst" in printed[0]
 
 
 def _one_pod_in_each_zone(zones: int) -> Arrival:

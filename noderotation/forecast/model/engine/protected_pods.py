@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.may_move.drain_blockers import describe_held_pods, join_first
+from hooks.rotation.checks.may_move.drain_blockers import describe_held_pods
 from hooks.rotation.checks.may_move.released_pods import released_pods
 from hooks.rotation.checks.may_start.candidate import Candidate
 from hooks.rotation.model.reader import CachingReader, budgets_of
@@ -17,6 +17,7 @@ from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.hazards import expected_hazards
 from noderotation.forecast.model.engine.minimum import closing_budgets_on
 from noderotation.forecast.model.engine.simulated_node import Cause, NodeLoad, ProtectedPods
+from noderotation.forecast.wording import named
 
 _ANNOTATION: Final = f'{names.MOVE_IN_WINDOW}: "true"'
 AGAINST_CONSOLIDATION: Final = (
@@ -24,6 +25,10 @@ AGAINST_CONSOLIDATION: Final = (
     f' {names.DO_NOT_DISRUPT}: "true" and {_ANNOTATION} to its template.'
 )
 DETACH_ADVICE: Final = "With safety.detachPods in a MoveFirst policy, neither has to change."
+_USE_THE_DETACH: Final = (
+    "set safety.detachPods: true in the RotationPolicy, and detachPods.enabled=true in the Helm"
+    " release"
+)
 _INSTEAD_OF_A_PDB: Final = (
     "give its PodDisruptionBudget maxUnavailable: 1 and unhealthyPodEvictionPolicy: AlwaysAllow. The"
     f' annotations {names.DO_NOT_DISRUPT}: "true" and {_ANNOTATION} in the Pod template then keep'
@@ -113,12 +118,12 @@ def advice_on_protection(load: NodeLoad, blocking: Iterable[str]) -> str:
     keys = set(blocking)
     remedies = (
         (load.protected.releasable, f"add the annotation {_ANNOTATION} to the Pod template"),
-        (load.protected.detachable, "set safety.detachPods: true in the RotationPolicy"),
+        (load.protected.detachable, _USE_THE_DETACH),
         (load.protected.kept_singles, _INSTEAD_OF_A_PDB),
     )
     sentences = []
     for pods, remedy in remedies:
         if helped := sorted(pods & keys):
-            named = join_first([f"Pod {key}" for key in helped], 3)
-            sentences.append(f"To let noderotation move {named} in a maintenance window, {remedy}.")
+            which = named("Pod", helped)
+            sentences.append(f"To let noderotation move {which} in a maintenance window, {remedy}.")
     return " ".join(sentences)

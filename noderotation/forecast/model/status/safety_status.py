@@ -153,7 +153,8 @@ def _explain_repairs(view: View, policy: Policy) -> str:
     if in_vain := [each.workload for each in view.pool.evictions if each.in_vain]:
         sentences.append(
             f"The eviction of dead Pods from a Drifted node has not helped {name_workloads(in_vain)},"
-            " because the replacement failed too or found no node. It is not repeated."
+            " because the replacement failed too or found no node. It is repeated only if the nodes seem"
+            " to be at fault."
         )
     return " ".join(filter(None, sentences))
 
