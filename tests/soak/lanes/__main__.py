@@ -24,7 +24,7 @@ def _storms(
     seeds: Iterator[int], jobs: int, wide: str | None
 ) -> Iterator[tuple[int, tuple[list[str], Counter[str]]]]:
     """In the order of their seeds, however many are played at once."""
-    play = partial(weather, wide=WIDE.get(wide or ""))
+    play = partial(weather, like=WIDE.get(wide or ""))
     if jobs == 1:
         for seed in seeds:
             yield seed, play(seed)

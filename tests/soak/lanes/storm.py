@@ -27,6 +27,7 @@ from noderotation.simulator.verdict.queries import (
 from tests.scenarios.apps import Apps, budget_over
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.embedded_stage import EmbeddedStage
+from tests.scenarios.faults import fail_pod
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import ALWAYS_OPEN, SAFETY, closed_window, policy
 from tests.scenarios.stage import Object, Stage
@@ -62,6 +63,7 @@ URGENT = "urgent requests onto a bad image"
 SHARED = "storms with a shared workload, by number of NodePools:"
 _MOST_LANES = 4
 _BAD_IMAGE_LASTS = 1800
+_TIME_TO_DIE = 60
 """In so many seconds, even a loop that waits for the storms' ``readyTimeout`` launches too many nodes."""
 
 
@@ -342,6 +344,21 @@ class UrgentStorm(MoveStorm):
         return super().counted() + Counter({URGENT: 1})
 
 
+class DeadPodStorm(MoveStorm):
+    """A storm that begins with a new image, after a Pod of each NodePool has died."""
+
+    @override
+    def rage(self, turns: int) -> None:
+        for driver in self._drivers:
+            fail_pod(driver.world, name_of(Apps(self._stage, driver.pool).pods()[-1]))
+        self._stage.pause(_TIME_TO_DIE)
+        for driver in self._drivers:
+            self._due[driver.pool] = set(driver.world.claims())
+            self._requested_launches[driver.pool] += len(self._due[driver.pool])
+            publish_an_image(driver)
+        super().rage(turns)
+
+
 class WideStorm(MoveStorm):
     """A storm in which one Deployment has Pods on all nodes, often in two NodePools, and is shared."""
 
@@ -418,15 +435,15 @@ def _draw_move_deeds(lot: Random) -> list[Deed]:
     return deeds
 
 
-def weather(seed: int, wide: type[WideStorm] | None = None) -> tuple[list[str], Counter[str]]:
+def weather(seed: int, like: type[MoveStorm] | None = None) -> tuple[list[str], Counter[str]]:
     """Play one seed on the embedded cluster: what was broken, and how often what happened."""
     lot = Random(seed)
     with FaultyStage("storm", seed) as stage, ExitStack() as servers:
         # The policy's status decides nothing, and would cost as many calls again.
         stage.api.delete("CompositeController", names.COMPOSITE_CONTROLLER)
         storm: Storm
-        if wide is not None:
-            storm = wide(stage, lot, _draw_move_deeds(lot))
+        if like is not None:
+            storm = like(stage, lot, _draw_move_deeds(lot))
         elif moves_first(seed):
             if lot.random() < 0.3:
                 servers.callback(install_graceful_drain(stage, protect_last_replica=True).die)

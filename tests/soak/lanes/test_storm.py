@@ -4,7 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from tests.soak.lanes.storm import DEAD, MOVED, SHARED, URGENT, WENT_BACK, WideStorm, weather
+from tests.soak.lanes.storm import (
+    DEAD,
+    MOVED,
+    SHARED,
+    URGENT,
+    WENT_BACK,
+    DeadPodStorm,
+    WideStorm,
+    weather,
+)
 
 pytestmark = pytest.mark.long
 
@@ -24,7 +33,7 @@ def test_no_invariant_breaks_while_moves_go_back() -> None:
 
 
 def test_no_invariant_breaks_while_dead_pods_are_evicted() -> None:
-    broken, counted = weather(7)
+    broken, counted = weather(7, DeadPodStorm)
     assert broken == []
     assert counted[DEAD] > 0
 
