@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
 from typing import Final
@@ -28,6 +29,7 @@ from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.history import HistoryApi
 from hooks.cluster.preflight import is_ready, preflight
+from hooks.cluster.reader import ApiReader
 from hooks.cluster.sweep import sweep_stale
 from hooks.cluster.verbs import Api, ApiClient
 from hooks.cluster.wake_up import wake_metacontroller
@@ -35,6 +37,7 @@ from hooks.customize import nodepool as customize_nodepool
 from hooks.customize import rotationpolicy as customize_rotationpolicy
 from hooks.history.retention import Retention
 from hooks.notify.notifier import Notifier
+from hooks.rotation.model.nodepool import Pool
 from hooks.settings import Settings
 from hooks.sync import rotationpolicy as sync_rotationpolicy
 from hooks.sync.deployment import DeploymentSync
@@ -93,8 +96,9 @@ def build_hook_app(
 
     def sync_policy(body: bytes, *, deadline: float, **_: object) -> bytes:
         summarize = None if summaries is None else partial(summaries.emit, deadline=deadline)
+        list_pools = partial(_pools_if_readable, api.within(deadline), settings)
         return sync_rotationpolicy.sync(
-            body, clock(), suspended=settings.suspend, summarize=summarize
+            body, clock(), suspended=settings.suspend, summarize=summarize, list_pools=list_pools
         )
 
     return create_app(
@@ -112,6 +116,13 @@ def build_hook_app(
         metrics,
         after_hook=after_hook,
     )
+
+
+def _pools_if_readable(api: Api, settings: Settings) -> tuple[Pool, ...]:
+    # The rest of a policy's status must not depend on this read.
+    with suppress(ClusterError):
+        return ApiReader(api, settings.namespace).pools()
+    return ()
 
 
 def _history_clients(connection: Connection, seconds: float) -> tuple[Api, HistoryApi]:

@@ -87,11 +87,7 @@ class AdminClient:
 
     def server_time(self) -> datetime | None:
         """Return the time on the API server, which sets creation timestamps, or None if it sends none."""
-        response = self.connection.send(Request("GET", f"{self.connection.host}/version", {}))
-        try:
-            return parsedate_to_datetime(response.headers.get("Date", "")).replace(tzinfo=UTC)
-        except ValueError:
-            return None
+        return server_time(self.connection)
 
     def get_nodeclaim(self, name: str) -> Json | None:
         """Return the named NodeClaim, or None if it does not exist."""
@@ -136,3 +132,12 @@ def _naming_valid_names(kind: Resource) -> Iterator[None]:
         raise NotFound(
             f"{error}. Run 'kubectl get {kind.plural}' to list the valid names."
         ) from error
+
+
+def server_time(connection: Connection) -> datetime | None:
+    """Return the time on the API server, or None if it sends none."""
+    response = connection.send(Request("GET", f"{connection.host}/version", {}))
+    try:
+        return parsedate_to_datetime(response.headers.get("Date", "")).replace(tzinfo=UTC)
+    except ValueError:
+        return None

@@ -18,7 +18,7 @@ from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, patch_between, update_map
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
-from hooks.protocol.disruption import parse_disruption
+from hooks.protocol.disruption import WITHOUT_SETTINGS, parse_disruption
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.disruption.managed import BudgetChange
 from hooks.rotation.disruption.protection import refusal_message
@@ -32,15 +32,16 @@ class BudgetsRefused(ClusterError):
 
 def patch_budgets(
     api: Api, name: str, compute_change: Callable[[Pool], BudgetChange | None]
-) -> BudgetChange | None:
-    """Give the NodePool the change that it needs. Return that change, or None if it needs none.
+) -> tuple[Pool, BudgetChange] | None:
+    """Give the NodePool the change that it needs. Return the NodePool as it was and that change, or None.
 
     Raise BudgetsRefused if the patch is refused or has no effect, and ClusterError for any other failure.
     """
     stored = api.get_nodepool(name)
     attempts = MAX_PATCH_ATTEMPTS
     while stored is not None:
-        change = compute_change(parse_api_object(parse_nodepool, f"NodePool {name}", stored))
+        pool = parse_api_object(parse_nodepool, f"NodePool {name}", stored)
+        change = compute_change(pool)
         if change is None:
             return None
         try:
@@ -51,7 +52,7 @@ def patch_budgets(
                 raise
             stored = conflict.current or api.get_nodepool(name)
         else:
-            return change
+            return pool, change
     return None
 
 
@@ -79,5 +80,7 @@ def _operations(stored: Json, change: BudgetChange) -> list[Json]:
     record = None if change.record is None else to_annotation(change.record)
     annotations = {names.MANAGED_BUDGETS: record, names.BUDGETS_REFUSED: None}
     update_map(wanted, ["metadata", "annotations"], annotations)
+    if not stored.get("spec", {}).get("disruption"):
+        update_map(wanted, ["spec", "disruption"], dict(WITHOUT_SETTINGS))
     update_map(wanted, ["spec", "disruption"], {"budgets": list(change.budgets)})
     return patch_between(stored, wanted)

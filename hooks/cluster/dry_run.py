@@ -9,8 +9,10 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
+from hooks.cluster.admin import server_time
 from hooks.cluster.connection import JSON, JSON_PATCH, NO_QUERY, OK, Connection
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.impersonation import IMPERSONATE_USER
@@ -44,6 +46,10 @@ class DryRunClient:
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
+
+    def server_time(self) -> datetime | None:
+        """Return the time on the API server, or None if it sends none."""
+        return server_time(self._connection)
 
     def get(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Json:
         """Return the object at an API path."""

@@ -6,12 +6,13 @@ in a file has not been validated at all.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
-from contextlib import suppress
+from dataclasses import replace
+from types import MappingProxyType
 from typing import Any, Final
 
 from hooks import names
+from hooks.protocol.ownership import applier_of, managers_of, member_at
 from hooks.protocol.records import parse_record
 from hooks.rotation.model.disruption import (
     AKS,
@@ -21,18 +22,22 @@ from hooks.rotation.model.disruption import (
     ManagedBudgets,
 )
 
+BUDGETS: Final = ("spec", "disruption", "budgets")
+WITHOUT_SETTINGS: Final[Mapping[str, str]] = MappingProxyType({"consolidateAfter": "Never"})
+"""What Karpenter before 1.0.2 does without ``spec.disruption``. It requires this field beside budgets."""
+_TEMPLATE_HASH: Final = ("metadata", "annotations", names.NODEPOOL_HASH_ANNOTATION)
 _AKS_RELEASES: Final = "aks-managed-"
 """The prefix of the Helm releases with which Azure installs its default NodePools."""
 
 
 def parse_disruption(nodepool: object) -> Disruption:
     """Return the disruption settings of a NodePool manifest."""
-    meta = _at(nodepool, "metadata")
+    annotations = member_at(nodepool, "metadata", "annotations")
     return disruption_from(
-        _at(nodepool, "spec", "disruption"),
-        _mapping(_at(meta, "annotations")),
-        _at(meta, "managedFields"),
-        is_stored=bool(_at(meta, "uid")),
+        member_at(nodepool, "spec", "disruption"),
+        annotations if isinstance(annotations, dict) else {},
+        member_at(nodepool, "metadata", "managedFields"),
+        is_stored=bool(member_at(nodepool, "metadata", "uid")),
     )
 
 
@@ -40,48 +45,40 @@ def disruption_from(
     settings: object, annotations: Mapping[str, Any], managed_fields: object, *, is_stored: bool
 ) -> Disruption:
     """Return the disruption settings from the parts of a NodePool. ``settings`` is ``spec.disruption``."""
-    budgets = _at(settings, "budgets")
+    budgets = member_at(settings, "budgets")
     record = annotations.get(names.MANAGED_BUDGETS)
-    if is_stored:
-        listed_by = _listed_by(annotations, managed_fields)
-    else:
-        listed_by = MANIFEST if isinstance(budgets, list) else ""
-    return Disruption(
-        consolidates=_at(settings, "consolidationPolicy") != "WhenEmpty"
-        and _at(settings, "consolidateAfter") != "Never",
+    parsed = Disruption(
+        consolidates=member_at(settings, "consolidationPolicy") != "WhenEmpty"
+        and member_at(settings, "consolidateAfter") != "Never",
         budgets=tuple(budgets) if isinstance(budgets, list) else DEFAULT_BUDGETS,
-        listed_by=listed_by,
         managed=None if record is None else parse_record(ManagedBudgets, str(record)),
         refusal=str(annotations.get(names.BUDGETS_REFUSED) or ""),
     )
+    if not is_stored:
+        return replace(parsed, listed_by=MANIFEST if isinstance(budgets, list) else "")
+    owners = None if _was_sent_back(parsed, managed_fields) else managed_fields
+    tool = applier_of(BUDGETS, annotations, owners)
+    if tool not in {"", MANIFEST} and is_installed_by_aks(annotations):
+        tool = AKS
+    return replace(parsed, listed_by=tool)
+
+
+def _was_sent_back(disruption: Disruption, managed_fields: object) -> bool:
+    """Return whether a server-side apply can only have repeated the budgets that it found in the cluster.
+
+    Terraform's ``kubernetes_manifest`` sends the whole object with each edit, and so comes to own fields that
+    its manifest omits. If a manifest does list the budgets, its next apply removes the hook server's entries,
+    and that settles the question.
+    """
+    if disruption.recorded:
+        return disruption.own == disruption.recorded
+    if disruption.budgets != DEFAULT_BUDGETS:
+        return False
+    # Nobody writes Karpenter's own annotation into a manifest.
+    echoing = set(managers_of(_TEMPLATE_HASH, managed_fields, "Apply"))
+    return echoing.issuperset(managers_of(BUDGETS, managed_fields, "Apply"))
 
 
 def is_installed_by_aks(annotations: Mapping[str, Any]) -> bool:
     """Return whether Azure has installed the object, so that the user has no manifest of it."""
     return str(annotations.get(names.HELM_RELEASE_NAME)).startswith(_AKS_RELEASES)
-
-
-def _listed_by(annotations: Mapping[str, Any], managed_fields: object) -> str:
-    """Return the tool whose next apply would remove added budgets or fail because of them, or ""."""
-    for entry in managed_fields if isinstance(managed_fields, list) else ():
-        # A manager with the operation Update proves nothing, because it also owns the CRD's default.
-        if _at(entry, "operation") != "Apply":
-            continue
-        if _at(entry, "fieldsV1", "f:spec", "f:disruption", "f:budgets") is not None:
-            return AKS if is_installed_by_aks(annotations) else str(_at(entry, "manager"))[:128]
-    last_applied = str(annotations.get(names.LAST_APPLIED))
-    if '"budgets"' in last_applied:
-        with suppress(ValueError, RecursionError):
-            if _at(json.loads(last_applied), "spec", "disruption", "budgets") is not None:
-                return MANIFEST
-    return ""
-
-
-def _at(value: object, *path: str) -> object:
-    for key in path:
-        value = _mapping(value).get(key)
-    return value
-
-
-def _mapping(value: object) -> Mapping[str, Any]:
-    return value if isinstance(value, dict) else {}

@@ -19,6 +19,7 @@ from hooks.cluster.errors import ClusterError
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import Api
 from hooks.rotation.disruption.managed import (
+    BudgetChange,
     Policies,
     depends_on_other_pools,
     exposed_until,
@@ -27,6 +28,7 @@ from hooks.rotation.disruption.managed import (
 from hooks.rotation.disruption.protection import refusal_changes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
+from hooks.sync.reverts import Reverts
 
 _TIMEOUT: Final = 3.0
 """The seconds that the budgets may take, so that a webhook that hangs leaves time for the rotations."""
@@ -49,6 +51,7 @@ class BudgetKeeper:
     api: Api
     obs: Observation
     lease: timedelta
+    reverts: Reverts
 
     def keep(self) -> BudgetOutcome:
         """Patch the NodePools that need it. No failure here stops a rotation."""
@@ -89,24 +92,31 @@ class BudgetKeeper:
         return is_patched
 
     def _outdated(self, pools: tuple[Pool, ...], policies: Policies) -> set[str]:
-        now = self.obs.now
-        exposed = exposed_until(pools, policies, now)
+        exposed = exposed_until(pools, policies, self.obs.now)
         return {
             pool.name
             for pool in pools
             # Another NodePool's own sync tries again after a refusal.
             if pool.name == self.obs.pool.name or not pool.disruption.refusal
-            if wanted_change(pool, policies, now, lease=self.lease, exposed=exposed) is not None
+            if self._allowed_change(pool, policies, exposed) is not None
         }
+
+    def _allowed_change(
+        self, pool: Pool, policies: Policies, exposed: datetime | None
+    ) -> BudgetChange | None:
+        if self.reverts.must_wait(pool, self.obs.now):
+            return None
+        return wanted_change(pool, policies, self.obs.now, lease=self.lease, exposed=exposed)
 
     def _patch(
         self, reader: ApiReader, name: str, policies: Policies, exposed: datetime | None
     ) -> bool:
-        compute = partial(
-            wanted_change, policies=policies, now=self.obs.now, lease=self.lease, exposed=exposed
-        )
-        change = patch_budgets(reader.api, name, compute)
-        if change is not None:
-            purposes = [] if change.record is None else [e.purpose for e in change.record.entries]
-            get_logger().info("budgets patched", nodepool=name, entries=",".join(purposes))
-        return change is not None
+        compute = partial(self._allowed_change, policies=policies, exposed=exposed)
+        patched = patch_budgets(reader.api, name, compute)
+        if patched is None:
+            return False
+        before, change = patched
+        self.reverts.note_patch(before, self.obs.now)
+        purposes = [] if change.record is None else [e.purpose for e in change.record.entries]
+        get_logger().info("budgets patched", nodepool=name, entries=",".join(purposes))
+        return True

@@ -44,6 +44,7 @@ from hooks.sync.hold_queries import HoldQueries
 from hooks.sync.notices import with_present
 from hooks.sync.observe import observe_request
 from hooks.sync.resumes import Resumes
+from hooks.sync.reverts import Reverts
 from hooks.sync.superseded import SupersededRequests
 from hooks.telemetry.log import LOG_CACHE_SIZE, SyncLog
 from hooks.telemetry.metrics import Metrics
@@ -74,6 +75,7 @@ class NodePoolSync:
     notifier: Notifier | None = None
     heartbeat: HeartbeatWriter | None = None
     resumes: Resumes = field(default_factory=Resumes)
+    reverts: Reverts = field(default_factory=Reverts)
 
     def __call__(self, body: bytes, *, deadline: float, request_id: str = "") -> bytes:
         """Handle one sync request for a NodePool and return the response body for Metacontroller.
@@ -87,7 +89,9 @@ class NodePoolSync:
         try:
             if self.superseded.is_superseded(obs.pool, api):
                 return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
-            budgets = BudgetKeeper(api, obs, self.settings.budget_lease).keep()
+            budgets = BudgetKeeper(api, obs, self.settings.budget_lease, self.reverts).keep()
+            warnings = self.reverts.warnings(obs.pool, obs.now)
+            EventRecorder(api, self.events).record_best_effort(warnings)
             # Metacontroller would drop this response because of the patch, which causes the next sync.
             if budgets.is_patched:
                 return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))

@@ -1,6 +1,6 @@
 """The sync hook that computes the status of a RotationPolicy.
 
-The status depends only on the objects in the request, and the hook has no child objects. When
+The hook has no child objects, and reads from the API server only for a policy that selects no NodePool. When
 Metacontroller writes the status, that triggers one more sync, which returns the same status.
 
 Unknown values are omitted instead of being set to null. The API server drops nulls, so the stored
@@ -17,6 +17,7 @@ from datetime import datetime, timedelta
 from hooks.protocol.common_fields import READY
 from hooks.protocol.policy_request import PolicyRequest, parse_policy_sync
 from hooks.rotation.model.durations import format_go_duration, format_timestamp
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.reports.ready_condition import CONDITION_TRUE
 from hooks.rotation.reports.status import PolicyStatus, PoolStatus, status_of
 from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED, UNPROTECTED
@@ -29,11 +30,13 @@ def sync(
     *,
     suspended: bool = False,
     summarize: Callable[[PolicyRequest, datetime], timedelta | None] | None = None,
+    list_pools: Callable[[], tuple[Pool, ...]] = tuple,
 ) -> bytes:
     """Compute a RotationPolicy's status from Metacontroller's sync request, and return the JSON response.
 
     ``now`` must be timezone-aware. ``summarize`` emits the summary of a window, and returns how soon it
-    needs another sync. Raise ShapeError if the request body is invalid.
+    needs another sync. ``list_pools`` is called only for a policy that selects no NodePool. Raise ShapeError
+    if the request body is invalid.
     """
     request = parse_policy_sync(body)
     status = status_of(
@@ -44,6 +47,7 @@ def sync(
         now,
         suspended=suspended,
         troubles=request.current_troubles,
+        list_pools=list_pools,
     )
     if summarize is not None and (delay := summarize(request, now)):
         status = replace(status, resync_after=min(status.resync_after, delay))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from hooks import names
@@ -26,6 +26,8 @@ class Edit:
     """The object from which the change was computed, or None if the edit creates it."""
     patch: Json
     """The change as a JSON merge patch, or the whole new object."""
+    stored: Mapping[str, Any] | None = field(default=None, compare=False)
+    """The object as the cluster has it, if ``before`` lacks the hook server's disruption budgets."""
 
     @property
     def title(self) -> str:
@@ -48,9 +50,9 @@ class Edit:
         if self.before is None:
             return ""
         # A policy from Git must stay equal to its manifest, even in the fields that the manifest omits.
-        if self.is_policy:
-            return manager_of(self.before)
-        return manager_of_fields(self.before, self.patch)
+        if self.is_policy and (tool := manager_of(self.before)):
+            return tool
+        return manager_of_fields(self.stored or self.before, self.patch)
 
     def diff(self) -> list[str]:
         """Return the changed fields as YAML, with "-" before each old line and "+" before each new one."""

@@ -12,8 +12,9 @@ from hooks.cluster.errors import ClusterError, Unavailable
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.resources import NODEPOOLS
 from hooks.protocol.karpenter import parse_nodepool
+from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.disruption.managed import Obstacle
-from hooks.rotation.disruption.protection import Gap, protection_gap
+from hooks.rotation.disruption.protection import protection_gap
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from noderotation.apply import readiness
@@ -42,7 +43,7 @@ def _problem(connection: Connection, name: str, policy: Policy) -> str:
     gap = _gap_without_user(parse_named(parse_nodepool, "NodePool", stored), policy)
     if gap is None:
         return ""
-    if gap.obstacle is not Obstacle.NOT_WRITTEN:
+    if gap.obstacle not in {Obstacle.NOT_WRITTEN, Obstacle.REMOVED}:
         raise NotProtected(f"NodePool {name} is not protected. {gap.message}")
     return gap.message
 

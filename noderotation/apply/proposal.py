@@ -92,7 +92,7 @@ def _pool_edits(suggestion: Suggestion, *, is_later: bool) -> Iterator[Edit]:
             elif is_later:
                 stored = patched(stored, dict(change.patch))
         if patch:
-            yield Edit(names.NODEPOOL_KIND, name, stored, patch)
+            yield Edit(names.NODEPOOL_KIND, name, stored, patch, manifest)
 
 
 def _removal_of_redundant(suggestion: Suggestion, stored: Json) -> Json:

@@ -15,7 +15,7 @@ from noderotation.apply.edits import Edit
 from noderotation.apply.proposal import Proposal
 from noderotation.apply.readiness import why_not_ready
 from noderotation.apply.writer import Writer
-from noderotation.forecast.ownership import manager_of
+from noderotation.forecast.ownership import KUBECTL, manager_of
 from noderotation.forecast.recommended import RECOMMENDED_POLICY
 from noderotation.forecast.suggest.drafts import Draft
 from noderotation.forecast.suggest.selectors import POLICY_LABEL
@@ -24,6 +24,7 @@ from noderotation.forecast.suggest.suggestion import Suggestion
 from noderotation.forecast.wording import counted, local, named_pools
 from noderotation.output.compact_yaml import yaml_line
 from noderotation.output.suggest.manifest import changed_settings
+from noderotation.output.suggest.render import git_edits
 from noderotation.output.words import windows_of, zone_of
 
 _CONTINUE: Final = (
@@ -43,7 +44,8 @@ def change_lines(edits: Iterable[Edit]) -> Iterator[str]:
             subject = named_pools([edit.name for edit in group], len(group))
         yield ""
         if manager:
-            yield f"{manager} manages {subject}, so make this change in Git:"
+            place = "its manifest" if manager == KUBECTL else "Git"
+            yield f"{manager} manages {subject}, so make this change in {place}:"
         else:
             yield f"{'Create' if first.before is None else 'Change'} {subject}:"
         yield from diff
@@ -184,6 +186,7 @@ def optional_lines(
         yield from (
             f"  {shlex.join(kubectl)}{each.removeprefix('kubectl')}" for each in step.commands
         )
+        yield from (f"  {line}" for line in git_edits(step))
     pools = {name for change in changes for name in change.pools}
     stored = suggestion.cluster.inputs.pool_manifests
     if managed := pools & {each["metadata"]["name"] for each in stored if manager_of(each)}:

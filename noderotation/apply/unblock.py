@@ -134,9 +134,9 @@ def _make(cluster: AdminClient, edit: Edit, result: Unblocked, *, dry_run: bool)
     return True
 
 
-def _remaining_policies(cluster: AdminClient) -> list[Policy]:
+def _remaining_policies(cluster: AdminClient) -> tuple[Policy, ...]:
     # The CRD, or the permission to read its objects, may have been uninstalled already.
     with suppress(NotServed, Refused):
         parsed = map(parse_policy, cluster.list_policies())
-        return [policy for policy in parsed if isinstance(policy, Policy)]
-    return []
+        return tuple(policy for policy in parsed if isinstance(policy, Policy))
+    return ()

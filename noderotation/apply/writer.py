@@ -12,7 +12,7 @@ from hooks.cluster.connection import NO_QUERY, Connection
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused, Unavailable
 from hooks.cluster.patches import patch_between
 from hooks.cluster.responses import Json
-from hooks.protocol.disruption import parse_disruption
+from hooks.protocol.disruption import WITHOUT_SETTINGS, parse_disruption
 from hooks.rotation.model.disruption import DEFAULT_BUDGETS
 from noderotation.apply.edits import Edit, as_written_by_user
 from noderotation.forecast.inputs import Inputs
@@ -106,7 +106,7 @@ def _settings(stored: Mapping[str, Any] | None) -> object:
     if stored is None:
         return None
     spec = as_written_by_user(stored).get("spec")
-    # The hook server's first patch also writes out the default of a NodePool that had no budgets.
+    # The hook server's first patch also writes out the defaults of a NodePool that had no budgets.
     if isinstance(spec, dict) and "template" in spec:
-        spec = patched({"disruption": {"budgets": list(DEFAULT_BUDGETS)}}, spec)
+        spec = patched({"disruption": {"budgets": list(DEFAULT_BUDGETS), **WITHOUT_SETTINGS}}, spec)
     return spec, metadata_map(stored, "labels"), manager_of(stored)

@@ -32,6 +32,7 @@ from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
 from noderotation.inputs.claim_names import claim_name_of
+from noderotation.inputs.heartbeat import read_standstill
 
 
 @click.command(name="abort")
@@ -51,6 +52,7 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
             claim = claim_name_of(cluster, claim)
         claims = _request_abort(cluster, pool, claim)
         stored, policy = _pool_and_policy(cluster, pool)
+        standstill = read_standstill(cluster.connection)
     lines = [_describe_abort(pool, each) for each in claims]
     returning = [each.name for each in claims if _is_going_back(each)]
     if stored is not None and stored.is_frozen(datetime.now(UTC)):
@@ -66,6 +68,9 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
         result["nodeClaims"] = [each.name for each in claims]
     if returning:
         result["returning"] = returning
+    if standstill is not None:
+        lines.insert(0, standstill.warning)
+        result["notRunningSince"] = standstill.since
     print_result(output, result, "\n".join(lines))
 
 

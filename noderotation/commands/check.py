@@ -5,11 +5,12 @@ from __future__ import annotations
 import click
 
 from hooks.rotation.model.name_lists import format_name_list
-from noderotation.console import print_caveat, print_result
+from noderotation.console import print_caveat, print_result, print_text
 from noderotation.flags.shared import input_flags
 from noderotation.forecast.check_report import build_check_report
 from noderotation.forecast.inputs import pools_lacking_claims
 from noderotation.inputs.check_inputs import read_inputs
+from noderotation.inputs.heartbeat import read_standstill
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
 from noderotation.output.check import as_json, as_short_text, as_text
@@ -36,6 +37,11 @@ def command(*, source: Source, strict: bool, everything: bool, output: str) -> N
     """
     now = parse_at_flag(source.at)
     inputs = read_inputs(source)
+    if not source.files:
+        with source.connect() as cluster:
+            standstill = read_standstill(cluster.connection, source.named_time())
+        if standstill is not None:
+            print_text(standstill.warning, err=output == "json")
     lacking = pools_lacking_claims(inputs.pools, inputs.claims, inputs.node_pool_labels)
     if source.files and lacking:
         print_caveat(

@@ -158,7 +158,7 @@ def _forecast(
         effects = pause_effects(frozen, claims, now)
         snapshot = read_all_pools(Listing(cluster.connection, notes, REQUIRED_KINDS))
         fleet = snapshot.fleet
-        is_running = standstill_of(snapshot.heartbeat, now) is None
+        is_running = standstill_of(snapshot.heartbeat) is None
         has_policy = any(
             resolve_governance(fleet.policies, p.labels).kind is not GovernanceKind.NONE
             for p in frozen.values()

@@ -52,6 +52,7 @@ from noderotation.forecast.model.requests.urgent import UrgentAdvice, advice_on
 from noderotation.inputs.access import Access
 from noderotation.inputs.claim_names import claim_name_of
 from noderotation.inputs.cluster_reading import OnDemandReader, read_all_pools
+from noderotation.inputs.heartbeat import read_standstill
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing
 from noderotation.output import rollout, rollout_json
 
@@ -188,6 +189,8 @@ def command(
         if cancel:
             print_result(output, *_cancel(cluster, selectors, dry_run=dry_run))
             return
+        if (standstill := read_standstill(cluster.connection)) is not None:
+            print_text(standstill.warning, err=output == "json")
         server_time = cluster.server_time() or datetime.now(UTC)
         fleet = _read_nodeclaims(cluster, selectors)
         request = _request_of(selectors, fleet, server_time)

@@ -34,6 +34,7 @@ from noderotation.forecast.model.plan.linked_pools import linked_pools
 from noderotation.forecast.model.plan.plan import initial_states_of
 from noderotation.forecast.model.status.pool_status import PoolStatusReport, pool_status_of
 from noderotation.forecast.model.status.present_status import expires_soon, present_status_of
+from noderotation.forecast.set_up_notes import set_up_notes
 from noderotation.forecast.status_report import StatusReport
 from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
 from noderotation.inputs.forecast_source import read_snapshot
@@ -123,9 +124,8 @@ def _watch(source: Source, render: Callable[[], str], output: str) -> None:
 
 
 def _read_status(source: Source, assumed: Assumptions, pool_name: str | None) -> StatusReport:
-    clock = source.reading_time()
     if pool_name is not None and not source.files:
-        return _read_one_status(source, pool_name, source.start(), assumed, clock)
+        return _read_one_status(source, pool_name, source.start(), assumed)
     loaded, now = read_snapshot(source)
     fleet = loaded.fleet
     shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
@@ -133,20 +133,21 @@ def _read_status(source: Source, assumed: Assumptions, pool_name: str | None) ->
     drift = _drift_outlooks(fleet, shown, now, assumed)
     gaps = protection_gaps(shown, fleet.policies, now)
     notes = [note for note in loaded.inputs.notes if note.topic != "not running"]
-    report = StatusReport(now, pools, drift, gaps, notes)
-    return report.during(standstill_of(loaded.heartbeat, clock))
+    report = StatusReport(now, pools, drift, gaps, [*set_up_notes(fleet, shown, now), *notes])
+    return report.during(standstill_of(loaded.heartbeat, source.named_time()), shown)
 
 
 def _read_one_status(
-    source: Source, name: str, now: datetime, assumed: Assumptions, clock: datetime
+    source: Source, name: str, now: datetime, assumed: Assumptions
 ) -> StatusReport:
     """Return the status of one NodePool, and read only what it depends on."""
     notes: list[str] = []
+    clock = source.reading_time()
     with open_listing(source, notes) as listing:
         reader = OnDemandReader(listing)
         expected = reader.snapshot.with_expected_budgets(now, read_at=clock, is_proposal=False)
         pool = _find_pool(expected.fleet, name)
-        standstill = standstill_of(reader.snapshot.heartbeat, clock)
+        standstill = standstill_of(reader.snapshot.heartbeat, source.named_time())
 
         def status_among(simulated: Container[str]) -> list[PoolStatusReport]:
             return reader.answer(
@@ -159,9 +160,10 @@ def _read_one_status(
             linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
             pools = status_among(linked) if linked != {name} else pools
         drift = reader.answer(lambda fleet: _drift_outlooks(fleet, (pool,), now, assumed))
-    every_note = (*map(Note, notes), *reader.snapshot.inputs.notes)
+    set_up = set_up_notes(reader.snapshot.fleet, (pool,), now)
+    every_note = (*set_up, *map(Note, notes), *reader.snapshot.inputs.notes)
     gaps = protection_gaps((pool,), reader.snapshot.fleet.policies, now)
-    return StatusReport(now, pools, drift, gaps, every_note).during(standstill)
+    return StatusReport(now, pools, drift, gaps, every_note).during(standstill, (pool,))
 
 
 def _drift_outlooks(

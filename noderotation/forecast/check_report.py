@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
 from hooks.rotation.checks.may_start.successor_pools import successor_pool_findings
-from hooks.rotation.disruption.protection import Gap, protection_findings, protection_gaps
+from hooks.rotation.disruption.gap import Gap
+from hooks.rotation.disruption.protection import protection_findings, protection_gaps
 from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.durations import format_human_duration

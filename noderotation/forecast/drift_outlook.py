@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from datetime import datetime
 from enum import Enum
 from typing import Final, NamedTuple
@@ -239,11 +240,17 @@ def _is_left_to_karpenter(outlook: DriftOutlook) -> bool:
     return is_retired(outlook.pool)
 
 
+def _user_stops_drift(pool: Pool) -> bool:
+    budgets = drift_budgets_of(replace(pool.disruption, budgets=pool.disruption.of_user))
+    return budgets.always_block or budgets.has_pauses
+
+
 def baseline_caveat(outlooks: Sequence[DriftOutlook]) -> str:
     """Return a remark for the comparison if the plan rotates nodes whose drift a budget blocks, or ""."""
     if any(
         life.rotation and (each.is_held or life.rotation.start < each.opens)
         for each in outlooks
+        if _user_stops_drift(each.pool)
         for life in each.lives
     ):
         return (

@@ -7,7 +7,8 @@ from datetime import datetime
 
 from hooks.rotation.disruption.budgets import blocks_drift
 from hooks.rotation.disruption.managed import Policies, obstacle_to_writing
-from hooks.rotation.disruption.protection import block_end, will_block_drift
+from hooks.rotation.disruption.protection import will_block_drift
+from hooks.rotation.disruption.unrenewed import block_end
 from hooks.rotation.model.disruption import BudgetPurpose
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.policy.governance import resolve_governance
@@ -23,16 +24,20 @@ def with_expected_budgets(
     """
     policy = resolve_governance(policies, pool.labels).policy
     is_handwritten = not pool.uid or (policy is not None and not policy.uid)
-    if not (is_proposal or is_handwritten or _needs_renewal_since(pool, read_at, now)):
-        return pool
     disruption = pool.disruption
-    is_kept = policy is not None and obstacle_to_writing(pool, policy, now) is None
-    if is_kept or policy is None or not policy.manage_budgets:
+    is_held = any(map(blocks_drift, disruption.budgets)) or will_block_drift(pool, policy, now)
+    if not (is_proposal or is_handwritten or _needs_renewal_since(pool, read_at, now)):
+        return replace(pool, drift_is_held=pool.drift_is_held and is_held)
+    # Without a policy, the entries stay until they run out.
+    if policy is None:
+        return replace(pool, drift_is_held=is_held)
+    is_kept = obstacle_to_writing(pool, policy) is None
+    runs_out = block_end(pool, now) is not None and not policy.rotate_drifted
+    if (is_kept and not runs_out) or not policy.manage_budgets:
         # The hook server writes its entries afresh, or removes them.
         disruption = replace(
             disruption, budgets=disruption.of_user, managed=None, is_expected=is_kept
         )
-    is_held = any(map(blocks_drift, disruption.budgets)) or will_block_drift(pool, policy, now)
     return replace(pool, disruption=disruption, drift_is_held=is_held)
 
 

@@ -25,7 +25,9 @@ class Note:
     pool: str | None = None
     """The NodePool, if the note is about exactly one."""
     topic: (
-        Literal["ignored objects", "no policy", "not running", "overlay", "pace", "wrong kind"]
+        Literal[
+            "ignored objects", "no policy", "not running", "overlay", "pace", "set-up", "wrong kind"
+        ]
         | None
     ) = None
 

@@ -25,8 +25,9 @@ class Heartbeat:
 
     since: datetime
     """The time of the last NodePool sync, or of the first policy's creation if nothing was ever synced."""
-    dumped_at: datetime | None
-    """The newest time in the file that has the policies, or None if they were read from the cluster."""
+    read_at: datetime
+    """The newest time in the file that has the policies, or the API server's time when they were read."""
+    is_live: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,18 +41,33 @@ class Standstill:
     def message(self) -> str:
         """The sentences with which ``status`` begins."""
         return (
+            f"{self._fact} No rotation continues, and no Pod goes back. Any forecast assumes that it runs"
+            " again."
+        )
+
+    @property
+    def warning(self) -> str:
+        """The sentences for a command whose answer relies on a running hook server."""
+        return f"{self._fact} Nothing happens until it runs again. Run `noderotation doctor`."
+
+    @property
+    def _fact(self) -> str:
+        return (
             f"noderotation is not running: it has checked no NodePool since {local(self.since, UTC)}"
-            f" ({roughly(self.length)} ago). No rotation continues, and no Pod goes back. Any forecast"
-            " assumes that it runs again."
+            f" ({roughly(self.length)} ago)."
         )
 
 
-def standstill_of(heartbeat: Heartbeat | None, clock: datetime) -> Standstill | None:
+def standstill_of(heartbeat: Heartbeat | None, at: datetime | None = None) -> Standstill | None:
     """Return since when noderotation has stood still, or None if it runs or the input cannot show it.
 
-    ``clock`` is the time at which the cluster was read. A dump has only its own times.
+    This machine's clock does not count, because it can be wrong. With ``at``, the user names an earlier time
+    for a live cluster.
     """
     if heartbeat is None:
         return None
-    length = (heartbeat.dumped_at or clock) - heartbeat.since
+    read_at = heartbeat.read_at
+    if heartbeat.is_live and at is not None:
+        read_at = min(read_at, at)
+    length = read_at - heartbeat.since
     return Standstill(heartbeat.since, length) if length > _PATIENCE else None

@@ -1,15 +1,21 @@
-"""Find the tool that manages an object or a field, and that would revert an edit in the cluster."""
+"""Name the tool that manages an object or a field, and that would revert an edit in the cluster.
+
+:mod:`hooks.protocol.ownership` decides who owns a field.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from hooks import names
-from hooks.protocol.disruption import is_installed_by_aks
+from hooks.protocol.disruption import BUDGETS, is_installed_by_aks, parse_disruption
+from hooks.protocol.ownership import applier_of, managers_of, member_at
+from hooks.rotation.model.disruption import MANIFEST
 
 HELM: Final = "Helm"
 FLUX: Final = "Flux"
+KUBECTL: Final = "kubectl"
 RELEASE_NAMESPACE: Final = "meta.helm.sh/release-namespace"
 _ARGO: Final = "Argo CD"
 _SIGNS: Final = (
@@ -22,6 +28,7 @@ _SIGNS: Final = (
     (HELM, {names.HELM_RELEASE_NAME}, ("helm",)),
     # The resource kubectl_manifest writes as HashiCorp.
     ("Terraform", set[str](), ("terraform", "hashicorp")),
+    ("Pulumi", set[str](), ("pulumi",)),
 )
 """Each tool with its labels and annotations, and with the prefixes of its field managers.
 
@@ -47,24 +54,42 @@ def manager_of(manifest: Mapping[str, Any]) -> str:
 
 
 def manager_of_fields(manifest: Mapping[str, Any], patch: Mapping[str, Any]) -> str:
-    """Return the tool that owns a field which the merge patch sets, or "" if no such tool owns one."""
+    """Return the tool that owns a field which the merge patch changes, or "" if no tool owns one."""
+    if is_installed_by_aks(metadata_map(manifest, "annotations")):
+        return ""
+    managers = (_manager_of_field(manifest, path) for path in _changed_paths(manifest, patch))
+    return next(filter(None, managers), "")
+
+
+def _changed_paths(stored: object, patch: Mapping[str, Any]) -> Iterator[tuple[str, ...]]:
+    for key, new in patch.items():
+        old = member_at(stored, key)
+        if isinstance(new, dict):
+            yield from ((key, *rest) for rest in _changed_paths(old, new))
+        # The annotation is noderotation's, even if a tool has sent it back.
+        elif new != old and key != names.MANAGED_BUDGETS:
+            yield (key,)
+
+
+def _manager_of_field(manifest: Mapping[str, Any], path: tuple[str, ...]) -> str:
     entries = [each for each in _managed_fields(manifest) if "fieldsV1" in each]
+    if path == BUDGETS:
+        disruption = parse_disruption(manifest)
+        owner = disruption.listed_by
+        # The list has survived with the hook server's entries, so no tool writes its own.
+        if not owner and disruption.own:
+            return ""
+    else:
+        owner = applier_of(path, metadata_map(manifest, "annotations"), entries)
+    if owner == MANIFEST:
+        return manager_of(manifest) or KUBECTL
+    if owner:
+        return _tool_of(set(), [owner]) or owner
     # Without the record of who owns what, any field may be the tool's.
-    if not entries or is_installed_by_aks(metadata_map(manifest, "annotations")):
+    if not entries:
         return manager_of(manifest)
-    owners = [each.get("manager") for each in entries if _owns(each["fieldsV1"], patch)]
-    return _tool_of(set(), owners)
-
-
-def _owns(fields: object, patch: Mapping[str, Any]) -> bool:
-    if not isinstance(fields, dict):
-        return False
-    for key, part in patch.items():
-        owned = fields.get(f"f:{key}")
-        # An empty set of fields stands for the whole value.
-        if owned is not None and (not owned or not isinstance(part, dict) or _owns(owned, part)):
-            return True
-    return False
+    # Helm 3 and `Replace=true` of Argo CD write as `kubectl edit` does. Only their names show a manifest.
+    return _tool_of(set(), managers_of(path, entries, "Update"))
 
 
 def _tool_of(keys: set[str], writers: Iterable[object]) -> str:

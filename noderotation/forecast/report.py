@@ -11,7 +11,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.may_move.budgets import deployment_name
 from hooks.rotation.checks.may_move.detach import obstacle_of
-from hooks.rotation.disruption.protection import Gap
+from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.model.codes import Code, Finding, ObjectCode
 from hooks.rotation.model.durations import NEVER, format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
@@ -52,6 +52,7 @@ from noderotation.forecast.model.status.safety_status import (
     describe_repairs,
     drift_loop_of,
 )
+from noderotation.forecast.set_up_notes import missing_reserves
 from noderotation.forecast.snapshot import Snapshot
 from noderotation.forecast.wording import counted, local, named
 
@@ -153,6 +154,7 @@ def build_report(
     # Without any policy, a note for each NodePool that no policy selects would say nothing.
     notes = [n for n in check_result.notes if cluster.fleet.policies or n.topic != "no policy"]
     notes += _removal_notes(cluster.fleet, lives)
+    notes += map(Note, missing_reserves(cluster.fleet, cluster.fleet.pools()))
     notes += (
         Note(f"NodePool {each.pool} has ageThreshold: auto. {change.sentences}", each.pool)
         for each in check_result.figures

@@ -19,12 +19,14 @@ from hooks.rotation.disruption.budgets import (
     without_drift_block,
 )
 from hooks.rotation.disruption.consolidation_pause import consolidation_pause, time_after_window
+from hooks.rotation.disruption.managed import obstacle_to_writing
 from hooks.rotation.model.disruption import DEFAULT_BUDGETS, OWN_SPELLING, Disruption
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.policy.consolidation import ALWAYS
+from hooks.rotation.policy.governance import resolve_governance
 from noderotation.forecast.recommended import RECOMMENDED_POLICY
 
 DRIFT_BLOCKS: Final = (DRIFT_BUDGET, DRIFT_BUDGET | {"nodes": "0%"})
@@ -86,17 +88,30 @@ class Unblocking:
         return [each for each in zeros if str(each.get("duration")).endswith(OWN_SPELLING)]
 
 
-def unblocking_of(pool: Pool, policies: Iterable[Policy], now: datetime) -> Unblocking:
+def unblocking_of(pool: Pool, policies: tuple[Policy, ...], now: datetime) -> Unblocking:
     """Return what remains of a NodePool's budgets when noderotation is uninstalled."""
     budgets = pool.disruption.budgets
-    unwanted = [
-        *(each.manifest for each in pool.disruption.own),
-        *DRIFT_BLOCKS,
-        *_advised_pauses(pool, policies, now),
-        *(each for each in budgets if _is_usual_pause(each, pool.termination_grace_period)),
-    ]
+    unwanted: list[object] = [each.manifest for each in pool.disruption.own]
+    # With a record, the hook server has kept the budgets, so the user has written none for it.
+    if pool.disruption.managed is None or pool.disruption.listed_by:
+        unwanted += _added_by_user(pool, policies, now)
     removed = [each for each in budgets if each in unwanted]
     return Unblocking(without(budgets, removed), removed)
+
+
+def _added_by_user(pool: Pool, policies: tuple[Policy, ...], now: datetime) -> list[object]:
+    """Return the budgets that the user has added for noderotation, as far as their content shows it."""
+    advised = _advised_pauses(pool, policies, now)
+    pauses = [
+        each
+        for each in pool.disruption.budgets
+        if each in advised or _is_usual_pause(each, pool.termination_grace_period)
+    ]
+    policy = resolve_governance(policies, pool.labels).policy
+    # A first sweep has removed the record. Only pauses could show that the block was for noderotation.
+    if policy is not None and obstacle_to_writing(pool, policy) is None and not pauses:
+        return []
+    return [*DRIFT_BLOCKS, *pauses]
 
 
 def _is_usual_pause(budget: object, grace: ParsedDuration) -> bool:

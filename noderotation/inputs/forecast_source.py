@@ -34,7 +34,6 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
     Raise ClickException if reading fails.
     """
     now, notes = source.start(), list[str]()
-    clock = source.reading_time()
     documents = list(source.documents(notes.append))
     # Files beside --context are changes to that cluster, unless they are a dump themselves.
     is_live = not source.files or (source.context is not None and not is_dump(documents))
@@ -69,7 +68,7 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
         loaded = replace(loaded, proposal=proposal)
     # Short outputs show only the first notes, and those about a what-if matter most.
     first = [Note(text, topic="overlay") for text in (*doubts, *changes)]
-    if (standstill := standstill_of(loaded.heartbeat, clock)) is not None:
+    if (standstill := standstill_of(loaded.heartbeat, source.named_time())) is not None:
         first.append(Note(standstill.message, topic="not running"))
     if source.new_image:
         first.append(Note("Because of --new-image, every node is Drifted from the start."))

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from datetime import datetime
+from contextlib import suppress
+from datetime import UTC, datetime
 from typing import Any
 
 from hooks import names
+from hooks.cluster.admin import server_time
+from hooks.cluster.connection import Connection
+from hooks.cluster.errors import ClusterError
+from hooks.cluster.resources import NODEPOOLS, ROTATIONPOLICIES
 from hooks.protocol.heartbeat import latest_heartbeat
 from hooks.rotation.model.durations import parse_timestamp
-from noderotation.forecast.liveness import Heartbeat
+from noderotation.forecast.liveness import Heartbeat, Standstill, standstill_of
 from noderotation.forecast.ownership import metadata_map
 from noderotation.inputs.documents import CLUSTER, Document, text_at
 
@@ -21,24 +26,45 @@ def heartbeat_of(
 ) -> Heartbeat | None:
     """Return the heartbeat, or None if the policies cannot show whether the NodePools are synced.
 
-    ``newest`` has the newest timestamp of each source. Files may have been written at different times.
+    ``newest`` has the newest timestamp of each file, and the API server's time for the cluster.
     """
     # Only the sync of a NodePool writes the heartbeat.
     if not pools:
         return None
     found = latest_heartbeat({name: each.value for name, each in policies.items()})
     if found is None:
-        return _never_synced(policies.values(), pools)
+        since = _unsynced_since(policies.values(), pools)
+        if since is None:
+            return None
+        return Heartbeat(since, newest.get(CLUSTER, since), is_live=True)
     # An older release writes no heartbeat.
     if found.at is None:
         return None
     source = policies[found.policy].source
-    return Heartbeat(found.at, None if source == CLUSTER else newest.get(source, found.at))
+    return Heartbeat(found.at, newest.get(source, found.at), is_live=source == CLUSTER)
 
 
-def _never_synced(
+def cluster_time(connection: Connection) -> datetime:
+    """Return the API server's time, or this machine's if the server does not tell it."""
+    with suppress(ClusterError):
+        if (now := server_time(connection)) is not None:
+            return now
+    return datetime.now(UTC)
+
+
+def read_standstill(connection: Connection, at: datetime | None = None) -> Standstill | None:
+    """Return since when noderotation has stood still, or None if it runs or the user may not find out."""
+    with suppress(ClusterError):
+        stored = connection.items(ROTATIONPOLICIES.collection_path())
+        policies = {each["metadata"]["name"]: Document(CLUSTER, each) for each in stored}
+        pools = list(connection.items(NODEPOOLS.collection_path()))
+        return standstill_of(heartbeat_of(policies, pools, {CLUSTER: cluster_time(connection)}), at)
+    return None
+
+
+def _unsynced_since(
     policies: Iterable[Document], pools: Sequence[Mapping[str, Any]]
-) -> Heartbeat | None:
+) -> datetime | None:
     """Return since when the policies of a cluster have waited for their first sync, if no object had one."""
     if any(
         key.startswith(names.PREFIX) for pool in pools for key in metadata_map(pool, "annotations")
@@ -47,5 +73,4 @@ def _never_synced(
     # In a file, the status may have been cut off.
     stored = (each.value for each in policies if each.source == CLUSTER)
     created = (parse_timestamp(text_at(each, "metadata", "creationTimestamp")) for each in stored)
-    first = min((at for at in created if isinstance(at, datetime)), default=None)
-    return None if first is None else Heartbeat(first, None)
+    return min((at for at in created if isinstance(at, datetime)), default=None)

@@ -186,21 +186,34 @@ class Overlays:
         if not self.is_what_if:
             return []
         added = self._added()
+        accompanying = self._accompanying_node_classes()
         doubts = {
-            key: _doubt_about_new(key, new.value) for key, new in added.items()
+            key: _doubt_about_new(key, new.value)
+            for key, new in added.items()
+            if key not in accompanying
         } | self._doubts
+        known = self._node_classes | {key[3] for key in accompanying}
         for key, new in ({key: new for key, (_, new) in self._applied.items()} | added).items():
             name = str(value_at(new.value, _NODE_CLASS_NAME))
-            if (
-                key[1] == names.NODEPOOL_KIND
-                and name not in self._node_classes
-                and not doubts.get(key)
-            ):
+            if key[1] == names.NODEPOOL_KIND and name not in known and not doubts.get(key):
                 doubts[key] = (
                     f"{_title(key)} gets the node class {format_value(name)}, which no NodePool uses yet."
                     " The forecast cannot see whether it exists. Add your node classes to the dump."
                 )
         return list(filter(None, doubts.values()))
+
+    def _accompanying_node_classes(self) -> list[Key]:
+        """Return the node classes that the input lacks, and that come with the manifest of their NodePool.
+
+        A NodePool's file often has its node class too, whichever of the two the user has edited.
+        """
+        used = set()
+        for key, manifests in self._manifests.items():
+            name = str(value_at(manifests[-1].value, _NODE_CLASS_NAME))
+            # Beside a new NodePool, the node class of existing nodes is an edit of its own.
+            if key in self._applied or name not in self._node_classes:
+                used.add(name)
+        return [key for key in self._added() if key[1].endswith("NodeClass") and key[3] in used]
 
     def changes(self) -> list[str]:
         """Return what each modelled manifest changes. The manifests that change nothing come last."""
@@ -218,6 +231,11 @@ class Overlays:
                 )
             elif is_modelled_kind(new.value) and self._checks_policies:
                 texts.append(f"{new.source} adds {_title(key)}.")
+        texts += (
+            f"The forecast assumes that {_title(key)} drifts no node. If it does, add --new-image."
+            for key in self._accompanying_node_classes()
+            if self._checks_policies
+        )
         return texts + unchanged
 
     def _describe_change(self, key: Key, old: Json, new: Document) -> str:

@@ -101,6 +101,8 @@ class SnapshotBuilder:
         self._timestamps: defaultdict[str, set[str]] = defaultdict(set)
         self._release: Release | None = None
         self.drain = DrainObjects()
+        self.read_at: dict[str, datetime] = {}
+        """The API server's time, under the name of the source, if the objects come from a cluster."""
         self.lists_autoscalers = False
         """Whether an input without HorizontalPodAutoscalers shows that the cluster has none."""
 
@@ -168,7 +170,7 @@ class SnapshotBuilder:
             replace(inputs, notes=notes),
             max(newest.values(), default=None),
             release=self._release,
-            heartbeat=heartbeat_of(self._policies, inputs.pool_manifests, newest),
+            heartbeat=heartbeat_of(self._policies, inputs.pool_manifests, newest | self.read_at),
         )
 
 
@@ -214,7 +216,7 @@ def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
     since = registers_again_since(pool, own)
     if since is None:
         return pool
-    return replace(pool, not_registering=None, registered_since=since)
+    return replace(pool, not_registering=None, failed_setup="", registered_since=since)
 
 
 def _build_fleet(

@@ -52,6 +52,10 @@ class Source(Access):
         """Return the time given with ``--at``, or else the current time, in whole seconds."""
         return parse_at_flag(self.at).replace(microsecond=0)
 
+    def named_time(self) -> datetime | None:
+        """Return the time given with ``--at``, or None."""
+        return None if self.at is None else self.start()
+
     def reading_time(self) -> datetime:
         """Return the time of which the cluster is taken to show the state. ``--at`` can name a later one."""
         return min(self.start(), parse_at_flag(None))

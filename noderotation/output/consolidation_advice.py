@@ -106,10 +106,12 @@ def _advise(
         )
         yield Advice(policy.name, name, (risk, full), ())
         return
-    if pause.missing == (ALWAYS,):
+    if pause.is_permanent:
         effect = (
             "A rotation can run at any time, so the last budget below pauses consolidation "
             "permanently."
+            if pause.missing == (ALWAYS,)
+            else "Together with your own budgets, those below pause consolidation permanently."
         )
         cost = (
             "The pause costs money, because underutilized nodes keep running until they are empty "

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from hooks.rotation.disruption.protection import Gap
+from hooks.rotation.disruption.gap import Gap
 from noderotation.forecast.wording import named_pools
 from noderotation.output.layout import Screen, printable
 from noderotation.output.one_screen import Part

@@ -96,6 +96,9 @@ def test_pause_and_rotate_need_no_kubectl(stage: Managed, is_managed: bool) -> N
 def test_pause_promises_nothing_while_nothing_syncs(stage: Managed) -> None:
     stage.add_pool()
     stage.govern()
+    stage.pause(120)
+    stage.uninstall()
+    stage.pause(300)
     text = " ".join(stage.command("pause", "pa", "--for=2h").output.split())
     assert ("is not running" in text, "Disruption budgets stop" in text) == (True, False)
 
@@ -142,13 +145,14 @@ def test_a_what_if_knows_what_the_hook_server_does_next(stage: Managed, tmp_path
     stage.pause(60)
     cluster, edit = dump_of(stage, tmp_path), tmp_path / "edit.json"
     current = stage.api.get("RotationPolicy", "nightly")
-    for field in ("rotateDrifted", "manageBudgets"):
+    for field, wait in (("rotateDrifted", 7 * DAY), ("manageBudgets", 0 * DAY)):
         manifest = {key: current[key] for key in ("apiVersion", "kind")}
         edit.write_text(
             json.dumps(manifest | {"metadata": {"name": "nightly"}, "spec": {field: False}})
         )
         (replaced,) = answer_to("plan", cluster, str(edit))["drifted"]
-        assert replaced["start"] < stamp(stage.now() + HOUR)
+        start = stage.now() + wait
+        assert stamp(start - HOUR) < replaced["start"] < stamp(start + HOUR)
     nodepool = stage.api.get("NodePool", "pa")
     del nodepool["spec"]["disruption"]["budgets"], nodepool["status"]
     edit.write_text(json.dumps(nodepool | {"metadata": {"name": "pa"}}))

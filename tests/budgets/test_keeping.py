@@ -109,6 +109,9 @@ def test_the_nodepool_is_given_back_as_it_was(stage: Managed, how: str) -> None:
     else:
         stage.govern(nodePoolSelector={"matchLabels": {"other": "pools"}})
     stage.pause(1)
+    if how != "turned off":
+        assert stage.blocks("Drifted")
+        stage.skip(7 * DAY + 2 * HOUR)
     assert stage.budgets() == [OWN, copy]
     assert names.MANAGED_BUDGETS not in stage.marks()
 
@@ -372,22 +375,16 @@ def test_a_damaged_annotation_removes_nothing(stage: Managed, damaged: str) -> N
     stage.mark(names.MANAGED_BUDGETS, damaged)
     assert stage.budgets()[:3] == before
     assert stage.unprotected() is None
-    stage.api.delete("RotationPolicy", "nightly")
-    stage.pause(1)
+    stage.govern(manageBudgets=False)
     assert stage.budgets() == before
 
 
-def test_entries_that_keep_being_removed_are_given_up_for_a_day(stage: Managed) -> None:
+def test_entries_that_are_removed_come_back(stage: Managed) -> None:
     stage.add_pool()
     stage.govern()
-    restored = []
-    for _ in range(5):
+    for _ in range(8):
         stage.set_budgets(OWN)
-        restored.append(stage.blocks("Drifted"))
-    assert restored == [True, True, True, False, False]
-    assert (stage.unprotected() or {})["reason"] == "BudgetsRemoved"
-    stage.skip(DAY + 2 * HOUR)
-    assert (stage.blocks("Drifted"), stage.unprotected()) == (True, None)
+        assert (stage.blocks("Drifted"), stage.unprotected()) == (True, None)
 
 
 def test_budgets_that_a_manifest_lists_are_left_alone(stage: Managed) -> None:

@@ -66,6 +66,11 @@ def test_an_invalid_budget_is_named_with_its_value(budget: Object, found: str) -
     assert found in problem
 
 
+def test_a_shorthand_may_have_spaces_around_it() -> None:
+    budget = {"nodes": "0", "schedule": "@daily ", "duration": "8h"}
+    assert drift_budgets_of(Disruption(budgets=(budget,))).has_pauses
+
+
 def test_only_drift_is_unblocked() -> None:
     budgets = [DEFAULT, BLOCK, {"nodes": "0"}, {"nodes": "0", "reasons": ["Drifted", "Empty"]}]
     assert list(without_drift_block(budgets)) == [
@@ -83,7 +88,11 @@ def test_an_entry_that_is_recorded_twice_takes_none_of_the_users() -> None:
 def test_a_nodepool_is_never_given_back_without_any_budget() -> None:
     only_ours = Disruption(budgets=(OURS.manifest,), managed=ManagedBudgets((OURS,)))
     change = wanted_change(
-        replace(nodepool(), disruption=only_ours), (), NOW, lease=7 * DAY, exposed=None
+        replace(nodepool(), disruption=only_ours),
+        (managing(manageBudgets=False),),
+        NOW,
+        lease=7 * DAY,
+        exposed=None,
     )
     assert change is not None
     assert (change.budgets, change.record) == ((DEFAULT,), None)

@@ -138,6 +138,54 @@ def test_the_owner_of_the_field_decides_who_edits_it(
     assert not tool or f"{tool} manages NodePool api" in done.stdout
 
 
+@pytest.mark.parametrize(
+    "metadata",
+    [
+        {"managedFields": [owner("pulumi-kubernetes-5f0c", "Apply", LIFETIME)]},
+        {"managedFields": [owner("kubectl", "Apply", LIFETIME)]},
+        {
+            "annotations": {
+                names.LAST_APPLIED: '{"spec":{"template":{"spec":{"expireAfter":"720h"}}}}'
+            }
+        },
+    ],
+)
+def test_a_field_that_any_tool_applies_is_only_printed(
+    managed: Installed, run: Run, metadata: Object
+) -> None:
+    put(managed.server, ordinary(**metadata))
+    done = run(*APPLY, "--yes", "--add-reserve")
+    assert (done.exit_code, managed.written()) == (3, ["suggested"])
+    assert "+       expireAfter: 1392h" in done.stdout
+
+
+def test_a_user_of_git_gets_no_kubectl_patch(managed: Installed, run: Run) -> None:
+    by_flux = owner("kustomize-controller", "Apply", BUDGETS | LIFETIME)
+    put(managed.server, ordinary(managedFields=[by_flux]))
+    text = " ".join(run("suggest", "--all").output.replace("#", "").split())
+    assert "In Git, for NodePool api (Flux): {spec: {disruption: {budgets: [" in text
+    assert (
+        "In Git, for NodePool api (Flux): {spec: {template: {spec: {expireAfter: 1392h}}}}" in text
+    )
+    assert '"expireAfter"' not in text
+    assert '"budgets"' not in text
+    assert "and then remove budgets from the manifest" in text
+    steps = json.loads(run("suggest", "-o", "json").stdout)["steps"]
+    assert ("In Git" in steps[0]["message"], steps[0]["commands"]) == (True, [])
+
+
+def test_a_second_run_keeps_a_block_from_before_the_installation(
+    managed: Installed, run: Run
+) -> None:
+    put(
+        managed.server,
+        merged(ordinary(), {"spec": {"disruption": {"budgets": [OWN, DRIFT_BUDGET]}}}),
+    )
+    for _ in range(2):
+        assert run(*APPLY, "--yes").exit_code == 0
+        assert managed.budgets_of_user() == [OWN, DRIFT_BUDGET]
+
+
 def test_budgets_that_git_lists_are_printed_for_git(managed: Installed, run: Run) -> None:
     put(managed.server, ordinary(managedFields=[owner("kustomize-controller", "Apply", BUDGETS)]))
     done = run(*APPLY, "--yes")

@@ -18,6 +18,7 @@ def test_every_write_is_a_dry_run(server: StandIn, connection: Connection) -> No
         "first",
         "text",
         "proxied",
+        "server_time",
         "reader",
         "create",
         "update",

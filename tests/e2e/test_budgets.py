@@ -128,7 +128,15 @@ def test_a_new_nodepool_is_protected_and_our_patches_drift_no_node(plane: Contro
     assert [claim["metadata"]["name"] for claim in pool.claims()] == [original]
 
     plane.api.patch("NodePool", pool.name, {"metadata": {"labels": {"budgets": "given-back"}}})
+    time.sleep(3)
+    assert (len(pool.disruption().own), pool.gap()) == (1, "NoValidPolicy")
+    selector = {"matchLabels": {"budgets": "given-back"}}
+    windows = [window(hours_ahead=6)]
+    plane.api.apply_objects(
+        policy("given-back", nodePoolSelector=selector, maintenanceWindows=windows)
+    )
     pool.await_budgets(0)
+    plane.api.delete("RotationPolicy", "given-back")
     assert pool.disruption().budgets == ({"nodes": "10%"},)
     wait_until(
         "Karpenter replaces the node",
@@ -190,7 +198,6 @@ def test_each_way_of_applying_a_nodepool(
     assert apply(pool.manifest(after="1m"))
     after = pool.disruption()
     assert (after.budgets, after.listed_by, pool.gap()) == (ours, "", "")
-    assert "restored" not in pool.stored()["metadata"]["annotations"][names.MANAGED_BUDGETS]
 
     assert apply(pool.manifest(OWN)) == (outcome != "fails")
     if outcome == "fails":
@@ -263,4 +270,3 @@ def test_our_patches_and_metacontrollers_updates_lose_nothing(plane: ControlPlan
         counted.result()
     annotations = pool.stored()["metadata"]["annotations"]
     assert all(f"n{number}" in annotations for number in range(rounds * 4))
-    assert "restored" not in annotations[names.MANAGED_BUDGETS]

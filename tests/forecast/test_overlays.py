@@ -222,6 +222,15 @@ def test_a_manifest_that_changes_no_node_is_pointed_out() -> None:
     assert "If the nodes drift, use `plan --new-image`" in notes
 
 
+@pytest.mark.parametrize("name", ["default", "new"])
+def test_a_nodepools_file_may_include_its_node_class(name: str) -> None:
+    node_class = edit(pool(name)) | {"apiVersion": "karpenter.k8s.aws/v1", "kind": "EC2NodeClass"}
+    changed = edit(pool(), template={"spec": {"nodeClassRef": {"name": name}}})
+    text = said(run("plan --all", policy(), *CLUSTER, changed, node_class))
+    assert "Cannot tell" not in text
+    assert f"assumes that EC2NodeClass {name} drifts no node. If it does, add --new-image" in text
+
+
 def test_a_manifest_before_the_dump_is_told_where_to_go() -> None:
     assert "put it after the dump" in said(run("plan", pool(life="48h"), *CLUSTER))
 

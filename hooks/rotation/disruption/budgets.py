@@ -100,6 +100,11 @@ def blocks_drift(budget: object) -> bool:
     return is_zero and not _member(budget, "schedule") and _applies(budget, DRIFTED)
 
 
+def stops_karpenter(budget: object) -> bool:
+    """Return whether a disruption budget is the usual way to stop all of Karpenter's disruptions."""
+    return blocks_drift(budget) and _applies(budget, UNDERUTILIZED)
+
+
 def active_until(budget: object, now: datetime) -> datetime | None:
     """Return until when, at least, a disruption budget is active, or None if it is inactive or invalid."""
     parsed = _parse_budget(budget)

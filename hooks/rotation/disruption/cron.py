@@ -88,7 +88,7 @@ class Cron(NamedTuple):
 
 def parse_cron(text: str) -> Cron:
     """Return the schedule, or raise ValueError with a sentence that says what to write instead."""
-    fields = _SHORTHANDS.get(text, text).lower().split()
+    fields = _SHORTHANDS.get(text.strip(), text).lower().split()
     if len(fields) != len(_FIELDS):
         raise ValueError(
             'Write five fields, in UTC and without a time zone, such as "0 9 * * mon-fri".'

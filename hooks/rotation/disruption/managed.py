@@ -1,7 +1,9 @@
 """Computes the disruption budgets that noderotation keeps in a NodePool, under ``spec.manageBudgets``.
 
 The result depends only on the policies, the NodePools and the clock. The drift block is a lease: its schedule
-names one date, so Karpenter replaces Drifted nodes again if the hook server stops renewing it.
+names one date, so Karpenter replaces Drifted nodes again if the hook server stops renewing it. The hook
+server removes a block early only for ``manageBudgets: false``. A typo or a deletion must not hand all Drifted
+nodes to Karpenter at once.
 """
 
 from __future__ import annotations
@@ -29,15 +31,12 @@ from hooks.rotation.model.durations import MAX_CLOCK_SKEW, NEVER, add_clamped, f
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.findings import fatal_findings
-from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.unrotatable import is_retired
-from hooks.rotation.policy.windows import DAY
 
 Policies = tuple[Policy | InvalidPolicy, ...]
 
-MAX_RESTORATIONS: Final = 3
-"""How often in a day noderotation adds its entries again after another tool has removed them."""
 _RENEWALS_PER_LEASE: Final = 7
 _HOUR: Final = timedelta(hours=1)
 _AFTERMATH: Final = timedelta(hours=1)
@@ -52,8 +51,8 @@ class Obstacle(StrEnum):
     NOT_MANAGED = "BudgetsNotManaged"
     NO_POLICY = "NoValidPolicy"
     DRY_RUN = "DryRun"
-    REMOVED = "BudgetsRemoved"
     # The hook server still writes what it can in spite of the following.
+    REMOVED = "BudgetsRemoved"
     REFUSED = "PatchRefused"
     CANNOT_ROTATE = "CannotRotate"
     NO_ROOM = "TooManyBudgets"
@@ -69,7 +68,7 @@ class BudgetChange:
     """The value of the ``managed-budgets`` annotation. None removes the annotation."""
 
 
-def obstacle_to_writing(pool: Pool, policy: Policy, now: datetime) -> Obstacle | None:
+def obstacle_to_writing(pool: Pool, policy: Policy) -> Obstacle | None:
     """Return why the hook server adds no budgets to the NodePool, or None if it tries to."""
     if pool.built_in:
         return Obstacle.BUILT_IN
@@ -79,9 +78,6 @@ def obstacle_to_writing(pool: Pool, policy: Policy, now: datetime) -> Obstacle |
         return Obstacle.NOT_MANAGED
     if policy.dry_run:
         return Obstacle.DRY_RUN
-    restorations = len(_recent_restorations(pool.disruption, now))
-    if restorations >= MAX_RESTORATIONS and _were_removed(pool.disruption):
-        return Obstacle.REMOVED
     return None
 
 
@@ -105,9 +101,7 @@ def depends_on_other_pools(pool: Pool, policies: Policies, now: datetime) -> boo
     if pool.disruption.own_for(BudgetPurpose.PAUSE) is None:
         return False
     policy = resolve_governance(policies, pool.labels).policy
-    if policy is None:
-        return not pool.is_frozen(now)
-    return _stopped_until(pool, policy, now) is None
+    return policy is not None and _stopped_until(pool, policy, now) is None
 
 
 def exposed_until(pools: Iterable[Pool], policies: Policies, now: datetime) -> datetime | None:
@@ -151,36 +145,32 @@ def wanted_change(
 
     ``lease`` is the longest time for which a timed entry lasts. ``exposed`` is from :func:`exposed_until`.
     """
-    governance = resolve_governance(policies, pool.labels)
-    policy = governance.policy
+    policy = resolve_governance(policies, pool.labels).policy
     disruption = pool.disruption
     if pool.deleting or disruption.listed_by or (policy is not None and policy.dry_run):
         return None
-    # A typo in a policy must not hand all Drifted nodes to Karpenter at once. The drift block runs out.
-    if policy is None and governance.kind is not GovernanceKind.NONE:
+    if policy is None:
+        running_out = tuple(each for each in disruption.own if _is_running(each, now))
+        return _change_to(running_out, pool.failed_setup if running_out else "", disruption)
+    if not policy.manage_budgets:
+        return _change_to((), "", disruption)
+    if pool.built_in:
         return None
-    if policy is None or not policy.manage_budgets:
-        return _change_to((), (), disruption)
-    if obstacle_to_writing(pool, policy, now) is not None:
-        return None
-    restored = _recent_restorations(disruption, now)
-    if _were_removed(disruption):
-        restored = (*restored, now.replace(microsecond=0))
-    return _change_to(_wanted_entries(pool, policy, now, lease, exposed), restored, disruption)
+    entries = _wanted_entries(pool, policy, now, lease, exposed)
+    return _change_to(entries, pool.failed_setup, disruption)
 
 
 def _change_to(
-    entries: tuple[OwnBudget, ...], restored: tuple[datetime, ...], disruption: Disruption
+    entries: tuple[OwnBudget, ...], failed_setup: str, disruption: Disruption
 ) -> BudgetChange | None:
-    if not entries and disruption.managed is None:
-        return None
-    if entries and entries == disruption.recorded == disruption.own:
+    record = ManagedBudgets(entries, failed_setup) if entries or failed_setup else None
+    if record == disruption.managed and entries == disruption.own:
         return None
     budgets = (*disruption.of_user, *(each.manifest for each in entries))
     if disruption.own and not budgets:
         # With an empty list, Karpenter would replace all Drifted nodes at once.
         budgets = DEFAULT_BUDGETS
-    return BudgetChange(budgets, ManagedBudgets(entries, restored) if entries else None)
+    return BudgetChange(budgets, record)
 
 
 def _wanted_entries(
@@ -193,8 +183,8 @@ def _wanted_entries(
     entries: list[OwnBudget | None] = []
     if policy.rotate_drifted and can_rotate:
         entries.append(_timed(BudgetPurpose.DRIFT, pool, now, now + lease))
-    elif policy.rotate_drifted:
-        # Karpenter must patch the nodes that noderotation cannot. The cause may pass, so the block runs out.
+    else:
+        # Karpenter must patch the nodes if noderotation does not. The cause may pass, so the block runs out.
         entries.append(_active(BudgetPurpose.DRIFT, pool, now))
     ends = list(filter(None, (exposed, _stopped_until(pool, policy, now))))
     if ends and can_pause(pool) and pool.disruption.consolidates:
@@ -217,7 +207,13 @@ def _stopped_until(pool: Pool, policy: Policy, now: datetime) -> datetime | None
 def _active(purpose: BudgetPurpose, pool: Pool, now: datetime) -> OwnBudget | None:
     """Return the NodePool's timed entry with this purpose, unless it has run out."""
     entry = pool.disruption.own_for(purpose)
-    return entry if entry is not None and active_until(entry.manifest, now) else None
+    return entry if entry is not None and _is_running(entry, now) else None
+
+
+def _is_running(entry: OwnBudget, now: datetime) -> bool:
+    """Return whether the entry names one date, and has not run out yet."""
+    is_timed = entry.purpose is not BudgetPurpose.WINDOWS
+    return is_timed and active_until(entry.manifest, now) is not None
 
 
 def _timed(purpose: BudgetPurpose, pool: Pool, now: datetime, until: datetime) -> OwnBudget:
@@ -232,13 +228,3 @@ def _timed(purpose: BudgetPurpose, pool: Pool, now: datetime, until: datetime) -
     minutes = -(-(until - start) // timedelta(minutes=1))
     schedule = f"{start.minute} {start.hour} {start.day} {start.month} *"
     return OwnBudget(purpose, schedule, format_go_duration(timedelta(minutes=minutes)))
-
-
-def _were_removed(disruption: Disruption) -> bool:
-    return disruption.own != disruption.recorded
-
-
-def _recent_restorations(disruption: Disruption, now: datetime) -> tuple[datetime, ...]:
-    if not isinstance(disruption.managed, ManagedBudgets):
-        return ()
-    return tuple(at for at in disruption.managed.restored if abs(now - at) < DAY)

@@ -5,33 +5,38 @@ The commands, the RotationPolicy's status and the alert all use :func:`protectio
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
 from hooks import names
 from hooks.rotation.disruption.budgets import (
     DRIFT_BUDGET,
-    active_until,
     blocks_drift,
-    drift_budgets_of,
     pauses_consolidation,
 )
 from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
+from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.disruption.managed import (
     Obstacle,
     Policies,
     obstacle_to_writing,
     why_not_rotated,
 )
+from hooks.rotation.disruption.unrenewed import (
+    block_end,
+    gap_without_policy,
+    gap_without_rotate_drifted,
+    is_blocked_by_user,
+    with_way_to_end_block,
+)
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.disruption import AKS, MANIFEST, MAX_BUDGETS, BudgetPurpose, Disruption
-from hooks.rotation.model.durations import SECOND, format_timestamp
+from hooks.rotation.model.durations import SECOND, format_human_duration
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.governance import resolve_governance
 
 PERMISSION_MISSING: Final = "The hook server lacks the permission to patch NodePools."
 """The stored value of ``budgets-refused`` for a refusal by RBAC."""
@@ -50,16 +55,12 @@ _TEXTS: Final[Mapping[Obstacle, tuple[str, str]]] = {
         "Disruption budgets are missing.",
         "Set manageBudgets: true in RotationPolicy {policy}, or add these to the existing budgets:",
     ),
-    Obstacle.NO_POLICY: (
-        "No disruption budgets are written while the RotationPolicy is invalid or conflicts with another.",
-        "Run `noderotation check`, and correct the policy.",
-    ),
     Obstacle.DRY_RUN: (
         "RotationPolicy {policy} is a dry run, so noderotation writes no disruption budgets.",
         "Remove dryRun when you are ready.",
     ),
     Obstacle.REMOVED: (
-        "Another tool keeps removing noderotation's disruption budgets, so it waits for up to a day.",
+        "Another tool has removed noderotation's disruption budgets, and may keep doing so.",
         "Make that tool ignore spec.disruption.budgets, or add these to its manifest:",
     ),
     Obstacle.CANNOT_ROTATE: (
@@ -72,61 +73,18 @@ _TEXTS: Final[Mapping[Obstacle, tuple[str, str]]] = {
     ),
     Obstacle.NOT_WRITTEN: (
         "noderotation has not written or renewed its disruption budgets.",
-        "If this lasts for more than a minute, check that noderotation and Metacontroller are running.",
+        "If this lasts, check that noderotation and Metacontroller run, and that no tool reverts them.",
     ),
 }
 """The cause and the advice for the obstacles whose text has only one form."""
-
-
-@dataclass(frozen=True, slots=True)
-class Gap:
-    """What Karpenter can do to a NodePool that is not protected, why, and what the user should do."""
-
-    obstacle: Obstacle
-    drift: bool
-    """Whether Karpenter's drift is not blocked, or its block is running out."""
-    consolidation: bool
-    why: str
-    advice: str
-    """A sentence. If there are ``budgets``, it ends with a colon."""
-    budgets: tuple[Mapping[str, object], ...] = ()
-    """The disruption budgets that the user can add to the NodePool's manifest."""
-    drift_from: datetime | None = None
-    """When the drift block runs out, if it is still active."""
-
-    @property
-    def cause(self) -> str:
-        """The risk, and why it exists."""
-        risks = []
-        if self.drift:
-            later = (
-                "" if self.drift_from is None else f" from {format_timestamp(self.drift_from)} on"
-            )
-            risks.append(f"replace Drifted nodes at any hour{later}")
-        if self.consolidation:
-            risks.append("consolidate nodes during a rotation")
-        return f"Karpenter can {' and '.join(risks)}. {self.why}"
-
-    @property
-    def lines(self) -> list[str]:
-        """Each of the ``budgets`` as one line of YAML."""
-        return [_yaml(each) for each in self.budgets]
-
-    @property
-    def fix(self) -> str:
-        """The advice with its ``budgets``, on one line."""
-        return f"{self.advice} {', '.join(self.lines)}." if self.budgets else self.advice
-
-    @property
-    def message(self) -> str:
-        """The whole text on one line."""
-        return f"{self.cause} {self.fix}"
 
 
 def protection_gap(pool: Pool, policy: Policy | None, now: datetime) -> Gap | None:
     """Return why the NodePool is not protected, or None if its budgets are all that its policy relies on."""
     if policy is None or pool.deleting:
         return None
+    if policy.manage_budgets and not policy.rotate_drifted and block_end(pool, now) is not None:
+        return gap_without_rotate_drifted(pool, policy, now)
     obstacle = _obstacle(pool, policy, now)
     has_room = len(pool.disruption.of_user) <= _MAX_OF_USER
     if obstacle is None and pool.disruption.is_expected and has_room:
@@ -134,20 +92,48 @@ def protection_gap(pool: Pool, policy: Policy | None, now: datetime) -> Gap | No
     # A NodePool that has been phased out has nothing left to protect.
     if obstacle is Obstacle.CANNOT_ROTATE and not pool.used.get("nodes"):
         return None
-    drift = policy.rotate_drifted and not _is_drift_blocked(pool, obstacle, now)
+    # A block that is no longer renewed does not count, so that the user learns of it before it runs out.
+    is_renewed = obstacle is None and block_end(pool, now) is not None
+    drift = policy.rotate_drifted and not is_renewed and not is_blocked_by_user(pool)
     pauses = _missing_pauses(pool, policy, obstacle, now)
     consolidation = bool(pauses) or (obstacle is Obstacle.REFUSED and _lacks_its_pause(pool, now))
     if not drift and not consolidation:
         return None
     if obstacle is None:
-        obstacle = Obstacle.NOT_WRITTEN if has_room else Obstacle.NO_ROOM
+        obstacle = _why_not_written(pool.disruption)
     why, advice = _explain(obstacle, pool, policy, now)
-    budgets = (DRIFT_BUDGET, *pauses) if drift else pauses
-    if not advice.endswith(":"):
-        budgets = ()
-    elif not budgets:
-        advice = f"{advice.partition(', or ')[0]}."
-    return Gap(obstacle, drift, consolidation, why, advice, budgets, block_end(pool, now))
+    gap = Gap(obstacle, drift, consolidation, why, advice, drift_from=block_end(pool, now))
+    return _with_budgets_to_add(gap, pauses, pool, policy, now)
+
+
+def _with_budgets_to_add(
+    gap: Gap, pauses: tuple[Mapping[str, object], ...], pool: Pool, policy: Policy, now: datetime
+) -> Gap:
+    """Return the gap with the budgets that its advice announces, and with their cost."""
+    if not gap.advice.endswith(":"):
+        return with_way_to_end_block(gap)
+    if pauses:
+        gap = replace(gap, why=f"{gap.why} {_cost_of_pauses(pool, policy, now)}")
+    budgets = (DRIFT_BUDGET, *pauses) if gap.drift else pauses
+    if not budgets:
+        return replace(gap, advice=f"{gap.advice.partition(', or ')[0]}.")
+    return replace(gap, budgets=budgets)
+
+
+def _why_not_written(disruption: Disruption) -> Obstacle:
+    """Return why budgets are missing although nothing keeps the hook server from writing them."""
+    if len(disruption.of_user) > _MAX_OF_USER:
+        return Obstacle.NO_ROOM
+    return Obstacle.NOT_WRITTEN if disruption.own == disruption.recorded else Obstacle.REMOVED
+
+
+def _cost_of_pauses(pool: Pool, policy: Policy, now: datetime) -> str:
+    """Return a sentence on what the user pays for the printed pauses of consolidation."""
+    of_user = replace(pool.disruption, budgets=pool.disruption.of_user)
+    pause = consolidation_pause(policy, pool.termination_grace_period, of_user, now)
+    if pause is None or pause.is_permanent:
+        return "The printed pause ends consolidation for good, so you pay for underutilized nodes."
+    return f"With the printed pause, consolidation stops for {format_human_duration(pause.weekly)} a week."
 
 
 def _lacks_its_pause(pool: Pool, now: datetime) -> bool:
@@ -162,29 +148,14 @@ def protection_gaps(pools: Iterable[Pool], policies: Policies, now: datetime) ->
     gaps = {}
     for pool in pools:
         governance = resolve_governance(policies, pool.labels)
-        if governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID}:
+        if governance.policy is None:
             rivals = [each for each in policies if each.name in governance.names]
-            gap = _gap_without_policy(pool, rivals, now)
+            gap = gap_without_policy(pool, rivals, now)
         else:
             gap = protection_gap(pool, governance.policy, now)
         if gap is not None:
             gaps[pool.name] = gap
     return gaps
-
-
-def _gap_without_policy(
-    pool: Pool, selecting: Sequence[Policy | InvalidPolicy], now: datetime
-) -> Gap | None:
-    """Return the gap of a NodePool whose policies are invalid or conflict, if they were to block drift."""
-    was_blocked = any(each.purpose is BudgetPurpose.DRIFT for each in pool.disruption.recorded)
-    is_meant = was_blocked or any(isinstance(e, Policy) and e.rotate_drifted for e in selecting)
-    if pool.deleting or not is_meant or _is_drift_blocked(pool, Obstacle.NO_POLICY, now):
-        return None
-    why, advice = _TEXTS[Obstacle.NO_POLICY]
-    end = block_end(pool, now)
-    return Gap(
-        Obstacle.NO_POLICY, drift=True, consolidation=False, why=why, advice=advice, drift_from=end
-    )
 
 
 def holds_back_consolidation(pool: Pool, policy: Policy | None, now: datetime) -> bool:
@@ -219,24 +190,11 @@ def protection_findings(policy: Policy, pool: Pool, now: datetime) -> Iterator[F
 
 def _obstacle(pool: Pool, policy: Policy, now: datetime) -> Obstacle | None:
     """Return why the hook server does not keep the NodePool's budgets up to date, if that is known."""
-    if (obstacle := obstacle_to_writing(pool, policy, now)) is not None:
+    if (obstacle := obstacle_to_writing(pool, policy)) is not None:
         return obstacle
     if pool.disruption.refusal:
         return Obstacle.REFUSED
     return Obstacle.CANNOT_ROTATE if why_not_rotated(pool, policy, now) else None
-
-
-def _is_drift_blocked(pool: Pool, obstacle: Obstacle | None, now: datetime) -> bool:
-    # A block that is no longer renewed does not count, so that the user learns of it before it runs out.
-    if obstacle is None and block_end(pool, now) is not None:
-        return True
-    return drift_budgets_of(replace(pool.disruption, budgets=pool.disruption.of_user)).always_block
-
-
-def block_end(pool: Pool, now: datetime) -> datetime | None:
-    """Return when the hook server's drift block runs out, or None if the NodePool has no active one."""
-    own = pool.disruption.own_for(BudgetPurpose.DRIFT)
-    return None if own is None else active_until(own.manifest, now)
 
 
 def _missing_pauses(
@@ -307,11 +265,3 @@ def refusal_changes(pool: Pool, refusal: str) -> dict[str, str | None]:
     if stored.split(":")[:2] == refusal.split(":")[:2]:
         return {}
     return {names.BUDGETS_REFUSED: refusal or None}
-
-
-def _yaml(budget: Mapping[str, object]) -> str:
-    members = (
-        f"{key}: [{', '.join(value)}]" if isinstance(value, list) else f"{key}: {json.dumps(value)}"
-        for key, value in budget.items()
-    )
-    return f"{{{', '.join(members)}}}"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
@@ -63,8 +62,8 @@ class ManagedBudgets:
     """The NodePool's ``managed-budgets`` annotation, which is written in the same patch as the budgets."""
 
     entries: tuple[OwnBudget, ...]
-    restored: tuple[datetime, ...] = ()
-    """The recent times at which noderotation added entries again that another tool had removed."""
+    failed_setup: str = ""
+    """The NodePool's ``failed_setup``. Karpenter forgets that nodes fail to join after each patch."""
 
 
 @dataclass(frozen=True, slots=True)

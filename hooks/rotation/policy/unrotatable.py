@@ -12,6 +12,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
+from hooks.rotation.model.disruption import BudgetPurpose
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.successor.nodepool_limits import exceeded_limits
@@ -44,6 +45,13 @@ def is_at_limit(pool: Pool) -> bool:
 def is_retired(pool: Pool) -> bool:
     """Return whether a limit of zero forbids every new node, which is how users phase a NodePool out."""
     return any(pool.limits.get(resource) == 0 for resource in ("cpu", "memory", "nodes"))
+
+
+def leaves_drifted_nodes(policy: Policy, pool: Pool) -> bool:
+    """Return whether neither Karpenter nor noderotation will replace the NodePool's Drifted nodes."""
+    # Without rotateDrifted, the hook server's own block runs out.
+    runs_out = pool.disruption.own_for(BudgetPurpose.DRIFT) is not None
+    return pool.drift_is_held and not policy.rotate_drifted and not runs_out
 
 
 def drifted_nodes_stay(pool: Pool) -> Finding:
@@ -102,7 +110,7 @@ def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
             "scarce, select it with a policy that has the default strategy, Surge.",
             "spec.strategy",
         )
-    if pool.drift_is_held and not policy.rotate_drifted:
+    if leaves_drifted_nodes(policy, pool):
         yield drifted_nodes_stay(pool)
     conflicting = [
         f"{requirement.key} (minValues: {requirement.min_values})"

@@ -10,7 +10,9 @@ from typing import Final
 
 from hooks.rotation.checks.may_start.capacity_checks import STATIC_POOL_MESSAGE
 from hooks.rotation.context import Governed, View
-from hooks.rotation.model.codes import Code
+from hooks.rotation.disruption.protection import protection_gaps, will_block_drift
+from hooks.rotation.disruption.unrenewed import block_end
+from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
@@ -20,7 +22,7 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import is_requested, order_key
 from hooks.rotation.policy.feasibility import short_lead
 from hooks.rotation.policy.governance import GovernanceKind
-from hooks.rotation.policy.unrotatable import drifted_nodes_stay
+from hooks.rotation.policy.unrotatable import drifted_nodes_stay, leaves_drifted_nodes
 from hooks.rotation.reports.events import event_about, event_name, with_period
 
 # The limit applies only to the ShortLead Events. The gauge counts all such NodeClaims.
@@ -36,16 +38,30 @@ def pool_warning_events(
     view: View, decision: Decision, short_lead_claims: list[Claim]
 ) -> tuple[EmitEvent, ...]:
     """Return the Warning Events about the NodePool's settings and about its short-lived NodeClaims."""
+    running_out = tuple(_block_events(view))
     if view.governance.kind is GovernanceKind.CONFLICT:
-        return (_policy_conflict_event(view),)
+        return (_policy_conflict_event(view), *running_out)
     governed = view.governed
     if governed is None:
-        return ()
+        return running_out
     return (
+        *running_out,
         *_pool_events(view, governed.policy, decision),
         *_drift_events(view, governed.policy),
         *_short_lead_events(view, governed, short_lead_claims),
     )
+
+
+def _block_events(view: View) -> Iterator[EmitEvent]:
+    """Yield a Warning for each day on which the NodePool's drift block is running out."""
+    pool = view.pool
+    now = view.now
+    if block_end(pool, now) is None or will_block_drift(pool, view.governance.policy, now):
+        return
+    reason = ObjectCode.DRIFT_OUTSIDE_WINDOWS
+    for gap in protection_gaps([pool], view.obs.policies, now).values():
+        name = event_name(pool.uid, reason, gap.obstacle, now.date().isoformat())
+        yield event_about(pool, name, reason, gap.message, now)
 
 
 def _policy_conflict_event(view: View) -> EmitEvent:
@@ -86,7 +102,7 @@ def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Emi
 def _drift_events(view: View, policy: Policy) -> Iterator[EmitEvent]:
     """Yield a Warning if nodes are Drifted, and neither Karpenter nor noderotation will replace them."""
     pool = view.pool
-    if policy.rotate_drifted or not pool.drift_is_held:
+    if not leaves_drifted_nodes(policy, pool):
         return
     drifted = [claim for claim in view.obs.claims if claim.drifted and not claim.deleting]
     if all(is_requested(pool, claim) for claim in drifted):

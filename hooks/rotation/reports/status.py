@@ -6,7 +6,7 @@ NodeClaim on each change. No rotation decision depends on the status.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
@@ -22,6 +22,7 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.urgent import open_until
 from hooks.rotation.policy.due import has_drift_loop, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import unrotatable_findings
@@ -30,6 +31,7 @@ from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.reports.ready_condition import (
     PreviousCondition,
     ReadyCondition,
+    SelectedPools,
     compute_ready_condition,
     group_selected_pools,
 )
@@ -128,11 +130,12 @@ def status_of(
     *,
     suspended: bool = False,
     troubles: Mapping[str, PreviousCondition] = MappingProxyType({}),
+    list_pools: Callable[[], tuple[Pool, ...]] = tuple,
 ) -> PolicyStatus:
     """Return the status of the RotationPolicy ``policy``.
 
     ``policies`` must contain all RotationPolicies. ``shown`` is the previous Ready condition, if any, and
-    ``troubles`` has the other previous conditions, by type.
+    ``troubles`` has the other previous conditions, by type. ``list_pools`` reads all NodePools.
     """
     # `pools` can be in any order, and need not include NodePools that no selector of the policy matches.
     policy_standing = group_selected_pools(policy, policies, pools)
@@ -150,6 +153,7 @@ def status_of(
     # The passing of time changes the status only when a maintenance window or an exclusion begins or
     # ends, or when a NodePool's freeze (a user's pause) ends.
     next_change = min(filter(None, (next_change, *(hold.until for hold in holds))), default=None)
+    lost = _pools_without_policy(policy_standing, policies, list_pools)
     listed = policy_standing.governed[:MAX_POOLS_IN_STATUS]
     return PolicyStatus(
         generation=policy.generation,
@@ -163,12 +167,23 @@ def status_of(
         halted=compute_halted_condition(policy_standing, troubles.get(HALTED), now),
         returned=compute_returned_condition(policy_standing, troubles.get(RETURNED), now),
         unprotected=compute_unprotected_condition(
-            policy_standing, policies, troubles.get(UNPROTECTED), now
+            policy_standing, policies, lost, troubles.get(UNPROTECTED), now
         ),
         resync_after=MAX_RESYNC_DELAY
         if next_change is None
         else min(next_change - now, MAX_RESYNC_DELAY),
     )
+
+
+def _pools_without_policy(
+    standing: SelectedPools,
+    policies: tuple[Policy | InvalidPolicy, ...],
+    list_pools: Callable[[], tuple[Pool, ...]],
+) -> list[Pool]:
+    """Return the NodePools that no policy selects, if this policy's selector may have a typo."""
+    if standing.governed or standing.contested or standing.outranked:
+        return []
+    return [pool for pool in list_pools() if not resolve_governance(policies, pool.labels).names]
 
 
 def phase_of(lane: Lane) -> Phase:

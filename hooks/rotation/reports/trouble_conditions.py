@@ -5,7 +5,7 @@ Each is present, with the status True, only while one of the policy's NodePools 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -82,14 +82,19 @@ def compute_returned_condition(
 
 
 def compute_unprotected_condition(
-    standing: SelectedPools, policies: Policies, shown: PreviousCondition | None, now: datetime
+    standing: SelectedPools,
+    policies: Policies,
+    unselected: Iterable[Pool],
+    shown: PreviousCondition | None,
+    now: datetime,
 ) -> TroubleCondition | None:
     """Return the Unprotected condition, or None if every NodePool has the budgets that the policy needs.
 
-    ``shown`` is the previous Unprotected condition, if any. The reason is that of the first NodePool.
+    ``unselected`` are NodePools without a policy, which this policy may have lost. ``shown`` is the previous
+    Unprotected condition, if any. The reason is that of the first NodePool.
     """
     contested = (pool for pool, _ in standing.contested)
-    gaps = protection_gaps((*standing.governed, *contested), policies, now)
+    gaps = protection_gaps((*standing.governed, *contested, *unselected), policies, now)
     if not gaps:
         return None
     reason = next(iter(gaps.values())).obstacle.value

@@ -12,7 +12,7 @@ from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
 from hooks.rotation.disruption.managed import obstacle_to_writing
 from hooks.rotation.disruption.protection import will_block_drift
-from hooks.rotation.model.disruption import MAX_BUDGETS, Disruption
+from hooks.rotation.model.disruption import AKS, MAX_BUDGETS, Disruption
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.policy import Policy
 from noderotation.forecast.model.engine.fleet import Fleet
@@ -35,6 +35,14 @@ _PERMANENT: Final = (
 _REDUNDANT: Final = (
     "Once noderotation keeps the disruption budgets of {}, remove those that you added for it. Yours"
     " neither follow the windows nor end if noderotation stops. `suggest --apply` removes them."
+)
+_OWN_BLOCK: Final = (
+    "Your own disruption budget for Drifted stays in {}, even if noderotation stops. Remove it unless you"
+    " need it for another reason."
+)
+_LISTED: Final = (
+    "To let noderotation keep the disruption budgets of {}, set manageBudgets: true, and then remove"
+    " budgets from the manifest. You then need to add none."
 )
 
 
@@ -61,7 +69,7 @@ def with_managed_budgets(draft: Draft, fleet: Fleet, request: Request, now: date
     if not (policy.rotate_drifted or policy.move_first):
         return draft
     # An existing policy gains nothing from the field if the hook server can write to none of its NodePools.
-    if draft.origin and all(obstacle_to_writing(e.changed, policy, now) for e in draft.members):
+    if draft.origin and all(obstacle_to_writing(e.changed, policy) for e in draft.members):
         return draft
     for each in draft.members:
         would_lose_drift = will_block_drift(each.changed, policy, now)
@@ -73,9 +81,19 @@ def with_managed_budgets(draft: Draft, fleet: Fleet, request: Request, now: date
 def budgets_of(needs: Needs, fleet: Fleet, request: Request, now: datetime) -> Budgets:
     """Return the budgets that go with the NodePool's suggested policy."""
     policy = needs.policy
-    is_writable = policy is not None and obstacle_to_writing(needs.changed, policy, now) is None
+    is_writable = policy is not None and obstacle_to_writing(needs.changed, policy) is None
     if policy is not None and is_writable and not needs.pool.disruption.refusal:
         return _managed(needs, policy, request, now)
+    budgets = _written_by_user(needs, fleet, now)
+    relies_on_budgets = policy is not None and (policy.rotate_drifted or policy.move_first)
+    is_listed = needs.pool.disruption.listed_by not in {"", AKS}
+    if relies_on_budgets and is_listed and not (needs.left_out or needs.pool.built_in):
+        return replace(budgets, notes=(*budgets.notes, _LISTED))
+    return budgets
+
+
+def _written_by_user(needs: Needs, fleet: Fleet, now: datetime) -> Budgets:
+    policy = needs.policy
     disruption = needs.pool.disruption
     if needs.takes_over_drift:
         disruption = replace(disruption, budgets=(*disruption.budgets, dict(DRIFT_BUDGET)))
@@ -103,12 +121,24 @@ def _managed(needs: Needs, policy: Policy, request: Request, now: datetime) -> B
     if needs.is_skipped or not is_usable(policy, pool, now):
         return Budgets(disruption, is_managed=True)
     redundant = static_pauses(pool, needs.current, now)
-    # A block that no policy has relied on was added for another reason.
-    was_needed = needs.current is not None and needs.current.rotate_drifted
-    if was_needed and will_block_drift(pool, policy, now):
-        redundant += (each for each in disruption.of_user if each in DRIFT_BLOCKS)
-    notes = (_REDUNDANT,) if redundant and not request.apply else ()
-    return Budgets(disruption, is_managed=True, redundant=tuple(redundant), notes=notes)
+    blocks = [each for each in disruption.of_user if each in DRIFT_BLOCKS]
+    notes = []
+    if blocks and will_block_drift(pool, policy, now):
+        if _was_block_added_for(needs.current, has_pauses=bool(redundant)):
+            redundant += blocks
+        else:
+            notes.append(_OWN_BLOCK)
+    if redundant and not request.apply:
+        notes.append(_REDUNDANT)
+    return Budgets(disruption, is_managed=True, redundant=tuple(redundant), notes=tuple(notes))
+
+
+def _was_block_added_for(policy: Policy | None, *, has_pauses: bool) -> bool:
+    """Return whether the user's drift block is there for the present policy, and not for another reason."""
+    if policy is None or not policy.rotate_drifted:
+        return False
+    # Under manageBudgets no policy relies on the block. Only the pauses that came with it show its origin.
+    return has_pauses or not policy.manage_budgets
 
 
 def _cost_notes(weekly: timedelta) -> tuple[str, ...]:

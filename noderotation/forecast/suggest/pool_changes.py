@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from hooks import names
 from hooks.rotation.disruption.budgets import budget_for, without_drift_block
@@ -24,6 +24,8 @@ from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_retired
 from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.ownership import KUBECTL, manager_of_fields
+from noderotation.forecast.snapshot import Snapshot
 from noderotation.forecast.suggest.budgets import Budgets
 from noderotation.forecast.suggest.grace_period import offers_grace_period
 from noderotation.forecast.suggest.needs import GIB, Needs, Request, longer_expire_after
@@ -60,6 +62,8 @@ class PoolChange:
     """The argument of ``kubectl label``, if the change concerns only a label."""
     fixes: Code | None = None
     """The finding that ``check`` reports until this optional change is made."""
+    manager: str = ""
+    """The GitOps tool that would revert ``command``, so that the change belongs in the manifests."""
 
     @property
     def adds_reserve(self) -> bool:
@@ -81,12 +85,12 @@ class PoolChange:
 
 def pool_changes(
     needs: Sequence[Needs],
-    changed: Fleet,
+    cluster: Snapshot,
     budgets: Mapping[str, Budgets],
     request: Request,
     now: datetime,
 ) -> list[PoolChange]:
-    """Return the changes that turn each NodePool into its counterpart in ``changed``, and optional ones.
+    """Return the changes that turn each NodePool into its counterpart in ``cluster``, and optional ones.
 
     The changes are in the order in which to make them. Drift is blocked first, because a higher limit or a
     changed template could otherwise let Karpenter replace nodes at once.
@@ -99,14 +103,23 @@ def pool_changes(
         partial(_add_reserve, request=request, now=now),
         partial(_retire, request=request, now=now),
     )
+    manifests = {each["metadata"]["name"]: each for each in cluster.inputs.pool_manifests}
     changes: list[PoolChange] = []
     for kind in kinds:
-        alike: defaultdict[tuple[str, str], list[tuple[PoolChange, str]]] = defaultdict(list)
+        alike: defaultdict[tuple[str, ...], list[tuple[PoolChange, str]]] = defaultdict(list)
         for each in needs:
-            if not each.is_skipped and (change := kind(each, changed)):
-                alike[change.purpose, change.command].append((change, each.pool.name))
+            if not each.is_skipped and (change := kind(each, cluster.fleet)):
+                name = each.pool.name
+                change = _with_manager(change, manifests[name])
+                alike[change.purpose, change.command, change.manager].append((change, name))
         changes += (replace(same[0][0], pools=tuple(n for _, n in same)) for same in alike.values())
     return changes
+
+
+def _with_manager(change: PoolChange, manifest: Mapping[str, Any]) -> PoolChange:
+    manager = manager_of_fields(manifest, change.patch)
+    # A user of kubectl can run the command, and is told to change the file too.
+    return change if manager == KUBECTL else replace(change, manager=manager)
 
 
 def _add_budgets(needs: Needs, _: Fleet, *, budgets: Mapping[str, Budgets]) -> PoolChange | None:

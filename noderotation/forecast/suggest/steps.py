@@ -30,6 +30,8 @@ class Step:
     required: bool = True
     """Whether the suggested policies rely on the step."""
     helm_values: Mapping[str, object] = field(default_factory=dict)
+    for_git: Sequence[PoolChange] = ()
+    """The changes that have no command, because a GitOps tool would revert it."""
 
 
 def steps_of(
@@ -83,8 +85,9 @@ def _pool_steps(changes: Iterable[PoolChange]) -> list[Step]:
         alike = list(group)
         purposes = {change.purpose for change in alike}
         message = alike[0].purpose if len(purposes) == 1 else topic
-        commands = [change.command for change in alike]
-        steps.append(Step("changeNodePools", message, commands, alike[0].required))
+        commands = [change.command for change in alike if not change.manager]
+        for_git = [change for change in alike if change.manager]
+        steps.append(Step("changeNodePools", message, commands, alike[0].required, for_git=for_git))
     return steps
 
 

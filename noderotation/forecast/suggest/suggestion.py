@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.disruption.protection import Gap
+from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.max_age import lowered_max_age
@@ -178,7 +178,7 @@ def suggest(
     spans = {name: each.span for name, each in after.items() if request.includes(name)}
     common = min(spans.values(), default=SHORTEST_SPAN)
     alone = build_alone(active, now, replace(request.assumed, span=common))
-    changes = pool_changes(needs, applied.fleet, budgets, request, now)
+    changes = pool_changes(needs, applied, budgets, request, now)
     comparison = compare_with_today((active, applied.fleet), alone, today, after)
     if request.pools or request.skipped_pools:
         # The graceful drain also helps the other NodePools, which is no merit of these policies.

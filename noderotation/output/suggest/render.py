@@ -174,7 +174,11 @@ def _with_template_steps_merged(suggestion: Suggestion) -> Sequence[Step]:
         f"{limit}Lengthen expireAfter beyond maxAge, or keep it and lower --max-age. A template change"
         " drifts all nodes once. `--output json` has the commands."
     )
-    others = [step for step in suggestion.steps if commands.isdisjoint(step.commands)]
+    others = [
+        step
+        for step in suggestion.steps
+        if commands.isdisjoint((*step.commands, *(each.command for each in step.for_git)))
+    ]
     return [*others, Step("changeNodePools", message, required=False)]
 
 
@@ -204,8 +208,16 @@ def _detail_lines(
 def _step_lines(steps: Sequence[Step]) -> Iterator[str]:
     for number, step in enumerate(steps, 1):
         need = "Required" if step.required else "Optional"
-        yield from _comment(f"{number}. {need}: {step.message}{':' if step.commands else ''}")
-        yield from (f"#   {printable(command)}" for command in step.commands)
+        lines = (*step.commands, *git_edits(step))
+        yield from _comment(f"{number}. {need}: {step.message}{':' if lines else ''}")
+        yield from (f"#   {printable(line)}" for line in lines)
+
+
+def git_edits(step: Step) -> Iterator[str]:
+    """Yield a line for each of the step's changes that the user has to commit."""
+    for change in step.for_git:
+        pools = named_pools(change.pools, len(change.pools))
+        yield f"In Git, for {pools} ({change.manager}): {yaml_line(change.patch)}"
 
 
 def _describe_unsolved(suggestion: Suggestion) -> list[str]:
@@ -434,7 +446,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             {
                 "action": step.action,
                 "required": step.required,
-                "message": step.message,
+                "message": ". ".join((step.message, *git_edits(step))),
                 "commands": list(step.commands),
                 "helmValues": dict(step.helm_values),
             }

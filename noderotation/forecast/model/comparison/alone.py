@@ -7,7 +7,10 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks.rotation.disruption.budgets import blocks_drift
+from hooks.rotation.disruption.protection import will_block_drift
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import duration_or_none
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.attempts import TICK
@@ -32,7 +35,7 @@ def build_alone(fleet: Fleet, now: datetime, assumed: Assumptions, only: str | N
     If the forecast period has too many expiries to simulate, the plan covers a shorter period.
     """
     pools = [
-        (pool, unrotated_nodes(fleet, pool.name))
+        (_without_managed_block(pool, fleet, now), unrotated_nodes(fleet, pool.name))
         for pool in fleet.pools()
         if not pool.deleting and only in {None, pool.name}
     ]
@@ -51,6 +54,16 @@ def build_alone(fleet: Fleet, now: datetime, assumed: Assumptions, only: str | N
     plans = [PoolPlan(p, None, sort_by_rotation_time(own, until), (), (), ()) for p, own in results]
     lives = sort_by_rotation_time([life for each in plans for life in each.lives], until)
     return Plan(now, until, replace(assumed, span=span), plans, lives)
+
+
+def _without_managed_block(pool: Pool, fleet: Fleet, now: datetime) -> Pool:
+    """Return the NodePool with only the user's disruption budgets, if a policy keeps further ones there."""
+    policy = resolve_governance(fleet.policies, pool.labels).policy
+    if not will_block_drift(pool, policy, now):
+        return pool
+    budgets = pool.disruption.of_user
+    disruption = replace(pool.disruption, budgets=budgets, managed=None)
+    return replace(pool, disruption=disruption, drift_is_held=any(map(blocks_drift, budgets)))
 
 
 def _size(

@@ -1,0 +1,94 @@
+"""Point out settings that are valid, but probably do not do what the user expects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.rotation.disruption.budgets import stops_karpenter
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.selectors import matches
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.unrotatable import is_retired
+from noderotation.forecast.inputs import Note
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.wording import named, named_pools
+
+SET_UP: Final = "set-up"
+"""The topic of these notes."""
+
+
+def set_up_notes(fleet: Fleet, shown: Sequence[Pool], now: datetime) -> list[Note]:
+    """Return the notes that concern the ``shown`` NodePools."""
+    texts = (
+        *_unused_policies(fleet, shown),
+        *_budgets_that_stop_only_karpenter(fleet, shown, now),
+        *missing_reserves(fleet, shown),
+    )
+    return [Note(text, topic=SET_UP) for text in texts]
+
+
+def _unused_policies(fleet: Fleet, shown: Sequence[Pool]) -> Iterator[str]:
+    # A typo in a selector leaves both a NodePool without a policy, and a policy without a NodePool.
+    if all(resolve_governance(fleet.policies, pool.labels).names for pool in shown):
+        return
+    unused = [
+        policy.name
+        for policy in fleet.policies
+        if policy.selector is None
+        or not any(matches(policy.selector, pool.labels) for pool in fleet.pools())
+    ]
+    if unused:
+        yield (
+            f"No NodePool is selected by {named('RotationPolicy', unused)}. Compare its nodePoolSelector"
+            " with the NodePools' own labels."
+        )
+
+
+def _budgets_that_stop_only_karpenter(
+    fleet: Fleet, shown: Sequence[Pool], now: datetime
+) -> Iterator[str]:
+    stopped = [
+        pool.name
+        for pool, policy in _with_policies(fleet, shown)
+        if any(map(stops_karpenter, pool.disruption.budgets))
+        if not (pool.is_frozen(now) or policy.suspend or policy.dry_run or fleet.suspended)
+    ]
+    if stopped:
+        yield (
+            f'The disruption budget {{nodes: "0"}} of {named_pools(stopped)} stops only Karpenter. To stop'
+            f" rotations too, run `noderotation pause {stopped[0]} --for 2h`."
+        )
+
+
+def missing_reserves(fleet: Fleet, shown: Sequence[Pool]) -> Iterator[str]:
+    """Yield a sentence if NodePools lack the reserve that the user has given to others."""
+    if not any(_has_reserve(*each) for each in _with_policies(fleet, fleet.pools())):
+        return
+    # A maxAge that differs from expireAfter and leaves no reserve is a finding.
+    lacking = [
+        pool.name
+        for pool, policy in _with_policies(fleet, shown)
+        if policy.max_age is not None and pool.expire_after == policy.max_age
+        if not (pool.built_in or is_retired(pool))
+    ]
+    if lacking:
+        yield (
+            f"The nodes of {named_pools(lacking)} have no reserve: a blocked one expires at maxAge. To add"
+            " one, run `noderotation suggest --apply --add-reserve`."
+        )
+
+
+def _has_reserve(pool: Pool, policy: Policy) -> bool:
+    if policy.max_age is None or not isinstance(pool.expire_after, timedelta):
+        return False
+    return pool.expire_after > policy.max_age
+
+
+def _with_policies(fleet: Fleet, pools: Sequence[Pool]) -> Iterator[tuple[Pool, Policy]]:
+    for pool in pools:
+        policy = resolve_governance(fleet.policies, pool.labels).policy
+        if policy is not None:
+            yield pool, policy
