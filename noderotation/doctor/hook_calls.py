@@ -95,8 +95,9 @@ def _how_to_create_controllers(installation: Installation) -> str:
     # Flux's usual client does not notice the CRDs that an earlier Helm hook has created.
     if release.manager == FLUX and release.name:
         return (
-            "Set `spec.persistentClient: false` in the HelmRelease. Fix any Pod of noderotation or "
-            "Metacontroller that is not Ready, and then run `flux reconcile helmrelease --force` for it."
+            "Set `spec.persistentClient: false` and `spec.waitStrategy.name: legacy` in the HelmRelease. "
+            "Fix any Pod of noderotation or Metacontroller that is not Ready, and then run "
+            "`flux reconcile helmrelease --force` for it."
         )
     return general
 

@@ -94,6 +94,17 @@ def test_the_release_manages_the_controllers_and_never_changes_the_crds(user: Sh
     user.follow(KUSTOMIZE, "Install Metacontroller")
 
 
+def test_a_post_renderer_accepts_the_hooks(user: Shell) -> None:
+    """Flux runs kustomize over the objects and the hooks, and kustomize refuses duplicates."""
+    release = json.loads(user.run(f"{INSTALL} --dry-run=server --output=json"))
+    documents = [release["manifest"], *(hook["manifest"] for hook in release["hooks"])]
+    script = (
+        "mkdir -p rendered; cat >rendered/all.yaml;"
+        "echo 'resources: [all.yaml]' >rendered/kustomization.yaml; kubectl kustomize rendered"
+    )
+    assert user.run(script, "\n---\n".join(documents)).count("kind: CompositeController\n") >= 2
+
+
 def test_the_chart_lists_the_workloads_once(user: Shell) -> None:
     def lists() -> int:
         lines = user.run("kubectl get --raw /metrics").splitlines()

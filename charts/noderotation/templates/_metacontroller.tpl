@@ -69,6 +69,10 @@ DecoratorControllers and CompositeControllers are Helm hooks. This template retu
 {{/* Returns a hook that deletes .object at .events. Helm does not otherwise delete an object that a hook has created. */}}
 {{- define "noderotation.deletionHook" }}
   {{- $annotations := dict "helm.sh/hook" .events "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
-  {{- $_ := merge .object.metadata (dict "annotations" $annotations) }}
+  {{- /*
+  A post-renderer, such as Flux's, refuses two objects with the same kind, namespace and name. Helm ignores the
+  namespace of a cluster-scoped object, so that one only tells this hook from the hook that creates the object.
+  */}}
+  {{- $_ := merge .object.metadata (dict "annotations" $annotations "namespace" "node-rotation-system") }}
   {{- include "noderotation.document" . }}
 {{- end }}
