@@ -234,6 +234,10 @@ push: ## push the image that `make image` built to the repository IMAGE
 shipped: $(VENV)/.wheel ## test the documented installation of the image, chart and wheel (needs root, Go and .ci/tools)
 	$(RUN) pytest tests/shipped $(ARGS)
 
+.PHONY: e2e-terraform
+e2e-terraform: $(VENV)/.wheel ## follow the guide's Terraform example (needs the same as shipped, and tofu with two providers)
+	$(RUN) pytest tests/shipped/terraform.py $(ARGS)
+
 version: ## copy the version from pyproject.toml to the chart and the manifests
 	release/version --write
 

@@ -118,7 +118,7 @@ def command(*, source: Source, request: Request, yes: bool, everything: bool, ou
     is 1 if a node will still expire. `--output cost` prints only the benefit and the cost.
 
     The command changes nothing unless you add --apply. Even then it does not edit a policy or a NodePool's
-    field that Helm, Argo CD, Flux or Terraform manages, and prints that change for Git. It lengthens
+    field that a manifest sets, and prints that change for the manifest instead. It lengthens
     expireAfter only if you answer a separate question, or add --add-reserve to --yes. With --apply, the exit
     status is 1 if a step fails, and 3 if something is left for you to do.
     """

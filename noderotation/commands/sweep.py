@@ -87,8 +87,8 @@ def command(*, request: _Request, namespace: str, access: Access, output: str) -
 
     The command keeps any cordons and annotations that you set yourself, such as noderotation.io/freeze.
 
-    --unblock-drift keeps your other disruption budgets. If Helm, Argo CD, Flux or Terraform manages a
-    NodePool, it prints the change for Git. The exit status is 3 if drift then stays blocked in a NodePool.
+    --unblock-drift keeps your other disruption budgets. If a NodePool's manifest lists the budgets, it
+    prints the change for that manifest. The exit status is 3 if drift then stays blocked in a NodePool.
 
     After a return or a halt, the command names the working nodes that Karpenter would replace with faulty
     ones. In a terminal, it asks before it changes anything.

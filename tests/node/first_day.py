@@ -65,7 +65,9 @@ def create_nodepool(api: Api, registry: Registry) -> None:
     del pool["spec"]["disruption"]
     app = lodgers(POOL, "app", "100m")
     app["spec"]["template"]["spec"]["containers"][0]["image"] = f"{registry.fast}/pause:1"
-    api.apply_objects(node_class(POOL), pool, app)
+    api.apply_objects(node_class(POOL), app)
+    # `suggest --apply` edits no field that a manifest has applied.
+    api.kubectl("create", "--filename=-", given=json.dumps(pool))
     wait_until("the app runs", lambda: bool(hosts(api)), PATIENCE)
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.shapes import node
 from tests.e2e.world import World
@@ -21,5 +23,7 @@ def furnish(plane: ControlPlane, nodes: int, name: str = POOL, **template: objec
     pool["spec"]["template"]["spec"]["taints"] = [{"key": POOL, "effect": "NoSchedule"}]
     for one in workloads:
         one["spec"]["template"]["spec"]["tolerations"] = [{"key": POOL, "operator": "Exists"}]
-    plane.api.apply_objects(node("system", "system"), manifests.node_class(name), pool, *workloads)
+    plane.api.apply_objects(node("system", "system"), manifests.node_class(name), *workloads)
+    # `suggest --apply` edits no field that a manifest has applied.
+    plane.api.kubectl("create", "--filename=-", given=json.dumps(pool))
     return world

@@ -20,6 +20,11 @@ from tests.shipped.image import NAME
 from tests.shipped.shell import PAGES, VERSION, Shell, blocks, output
 from tests.shipped.test_chart import by_name
 
+UNPROTECTED = (
+    "{observedGeneration=2, conditions={{type='Ready', status='True'},"
+    " {type='Unprotected', status='True', reason='%s'}}}"
+)
+
 
 def commands(script: str) -> Iterator[list[str]]:
     """The words of each simple command."""
@@ -78,6 +83,12 @@ def test_flux_finds_its_path_and_image(shell: Shell) -> None:
     (image,) = ours["spec"]["images"]
     assert f"image: {image['name']}:" in shell.run(f"kubectl kustomize {ours['spec']['path']}")
     assert_recommended(shell.run(f"kubectl kustomize {ours['spec']['path']}"))
+    # The Kustomization with the token Secret owns the namespace.
+    patched = {"resources": [f"../{ours['spec']['path']}"], "patches": ours["spec"]["patches"]}
+    build = "mkdir flux; cat >flux/kustomization.yaml; kubectl kustomize flux"
+    found = by_name(shell.run(build, yaml.safe_dump(patched)))
+    assert "Deployment/noderotation-hooks" in found
+    assert "Namespace/node-rotation-system" not in found
     assert policies["spec"]["dependsOn"] == [{"name": ours["metadata"]["name"]}]
 
 
@@ -88,6 +99,9 @@ def test_flux_finds_its_path_and_image(shell: Shell) -> None:
         ("{observedGeneration=1, conditions={{type='Ready', status='True'}}}", "Progressing"),
         ("{observedGeneration=2, conditions={{type='Ready', status='True'}}}", "Healthy"),
         ("{observedGeneration=2, conditions={{type='Ready', status='False'}}}", "Degraded"),
+        (UNPROTECTED % "NoValidPolicy", "Degraded"),
+        (UNPROTECTED % "BudgetsNotWritten", "Progressing"),
+        (UNPROTECTED % "DryRun", "Healthy"),
     ],
 )
 def test_argo_cd_s_health_follows_ready(status: str, health: str) -> None:
