@@ -301,8 +301,9 @@ spec:
                     If true, noderotation adds disruption budgets to each NodePool and keeps them up to date.
                     They block Karpenter's drift if rotateDrifted is true, and pause its consolidation during
                     a pause, and during rotations and repairs and for an hour after them. Your own budgets
-                    stay. The drift block ends a week after noderotation has stopped running. This field needs
-                    the ClusterRole noderotation-hooks-manage-budgets. The default is false.
+                    stay. The drift block ends within a week if nothing renews it, and at once if you write
+                    false. This field needs the ClusterRole noderotation-hooks-manage-budgets. The default is
+                    false.
                   type: boolean
                 drift:
                   description: >-

@@ -225,6 +225,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         drift_deadline=_optional_duration(drift.deadline),
         repairs_outside_windows=bool(drift.repair_outside_windows),
         manage_budgets=bool(spec.manage_budgets),
+        releases_budgets=spec.manage_budgets is False,
         rotate_ahead=bool(spec.rotate_ahead),
         safety=safety,
         pre_pull=_pre_pull(spec.pre_pull) if spec.pre_pull.enabled else None,

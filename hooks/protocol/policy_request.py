@@ -4,7 +4,7 @@ The requests come from a CompositeController. :mod:`hooks.protocol.policy` and
 :mod:`hooks.protocol.karpenter` parse the objects, and :mod:`hooks.sync` builds the response.
 
 The parser ignores the request fields ``controller``, ``children`` and ``finalizing``. From the policy's
-``status`` it reads only the conditions, whose transition times the new status must keep.
+``status`` it reads only what the new status depends on, such as the transition times of the conditions.
 
 Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 """
@@ -53,6 +53,8 @@ class PolicyRequest:
     """The valid Halted, Returned and Unprotected conditions in the policy's current status, by type."""
     last_sync: datetime | None = None
     """The heartbeat in the policy's current status, or None if this policy does not carry it."""
+    matched: int = 0
+    """The number of NodePools in the policy's current status."""
 
 
 class StatusCondition(TypedDict):
@@ -64,10 +66,11 @@ class StatusCondition(TypedDict):
 
 
 class ParentStatus(TypedDict):
-    """The ``status`` of a RotationPolicy, of which only the valid conditions and the heartbeat are read."""
+    """The ``status`` of a RotationPolicy, of which only these fields are read, where they are valid."""
 
     conditions: list[OnErrorOmit[StatusCondition]]
     lastSyncAt: NotRequired[object]
+    matchedNodePools: NotRequired[OnErrorOmit[int]]
 
 
 class ParentShape(PolicyShape):
@@ -137,6 +140,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
             if (condition := _previous_condition(status, kind))
         },
         last_sync=last_sync_of(status),
+        matched=0 if status is None else status.get("matchedNodePools", 0),
     )
 
 

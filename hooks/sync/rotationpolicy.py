@@ -1,6 +1,6 @@
 """The sync hook that computes the status of a RotationPolicy.
 
-The hook has no child objects, and reads from the API server only for a policy that selects no NodePool. When
+The hook has no child objects, and a healthy policy's status depends only on the objects in the request. When
 Metacontroller writes the status, that triggers one more sync, which returns the same status.
 
 Unknown values are omitted instead of being set to null. The API server drops nulls, so the stored
@@ -18,7 +18,8 @@ from hooks.protocol.common_fields import READY
 from hooks.protocol.policy_request import PolicyRequest, parse_policy_sync
 from hooks.rotation.model.durations import format_go_duration, format_timestamp
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.reports.ready_condition import CONDITION_TRUE
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.reports.ready_condition import CONDITION_TRUE, group_selected_pools
 from hooks.rotation.reports.status import PolicyStatus, PoolStatus, status_of
 from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED, UNPROTECTED
 from hooks.sync.nodepool import to_seconds
@@ -35,23 +36,35 @@ def sync(
     """Compute a RotationPolicy's status from Metacontroller's sync request, and return the JSON response.
 
     ``now`` must be timezone-aware. ``summarize`` emits the summary of a window, and returns how soon it
-    needs another sync. ``list_pools`` is called only for a policy that selects no NodePool. Raise ShapeError
-    if the request body is invalid.
+    needs another sync. ``list_pools`` is called only if the policy may have lost a NodePool. Raise
+    ShapeError if the request body is invalid.
     """
     request = parse_policy_sync(body)
+    pools = {pool.name: pool for pool in request.pools}
+    if _may_have_lost_a_pool(request):
+        pools = {pool.name: pool for pool in list_pools()} | pools
     status = status_of(
         request.policy,
         request.policies,
-        request.pools,
+        tuple(pools.values()),
         request.current_ready,
         now,
         suspended=suspended,
         troubles=request.current_troubles,
-        list_pools=list_pools,
     )
     if summarize is not None and (delay := summarize(request, now)):
         status = replace(status, resync_after=min(status.resync_after, delay))
     return render(status, request.last_sync)
+
+
+def _may_have_lost_a_pool(request: PolicyRequest) -> bool:
+    """Return whether a NodePool that the request lacks may have the drift block of this policy."""
+    if isinstance(request.policy, Policy) and not request.policy.manage_budgets:
+        return False
+    if UNPROTECTED in request.current_troubles:
+        return True
+    governed = group_selected_pools(request.policy, request.policies, request.pools).governed
+    return not governed or len(governed) < request.matched
 
 
 def render(status: PolicyStatus, last_sync: datetime | None = None) -> bytes:

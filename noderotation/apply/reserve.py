@@ -46,6 +46,8 @@ class Reserve:
     """The ``maxAge`` that gives a reserve without the edit, unless the policy has that one already."""
     is_managed: bool
     """Whether it is the hook server that blocks Karpenter's drift."""
+    raises_age: bool
+    """Whether the present ``expireAfter`` is below ``maxAge``, so that all nodes get older."""
 
 
 def reserves_of(proposal: Proposal) -> list[Reserve]:
@@ -72,9 +74,9 @@ def reserves_of(proposal: Proposal) -> list[Reserve]:
         if lower is not None and lower >= policy.max_age:
             lower = None
         edit = Edit(names.NODEPOOL_KIND, name, stored[name], dict(patches[name]))
-        reserves.append(
-            Reserve(edit, policy, longer - policy.max_age, lower, name in proposal.managed)
-        )
+        raises_age = (duration_or_none(needs.pool.expire_after) or longer) < policy.max_age
+        length = longer - policy.max_age
+        reserves.append(Reserve(edit, policy, length, lower, name in proposal.managed, raises_age))
     return reserves
 
 
@@ -124,6 +126,11 @@ def consequence_lines(reserves: Sequence[Reserve]) -> Iterator[str]:
             " can be drained by force."
         )
     yield effect
+    if shorter := [each.edit.name for each in reserves if each.raises_age]:
+        yield (
+            f"The nodes of {named_pools(shorter)} now expire before maxAge, so healthy ones will live longer"
+            " too. To avoid that, give them a policy with a lower maxAge."
+        )
     instead = "do not make this change"
     lower = {each.lower_max_age for each in reserves}
     if len(lower) == 1 and (only := lower.pop()):

@@ -17,8 +17,9 @@ from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.protocol.nodepool_file import parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.disruption.budgets import active_until, drift_budgets_of
-from hooks.rotation.model.disruption import BudgetPurpose
+from hooks.rotation.model.disruption import BudgetPurpose, ManagedBudgets
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.state.records import to_annotation
 from noderotation.apply.edits import Edit
 from noderotation.apply.writer import Writer
 from noderotation.forecast.faulty_drains import faulty_drain_warning
@@ -87,11 +88,13 @@ def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
         pool = parse_nodepool_file(stored).pool
         change = unblocking_of(pool, policies, datetime.now(UTC))
         is_blocked = _blocks_drift(stored)
-        if change.removed or pool.disruption.managed is not None:
+        record = ManagedBudgets(()) if change.needs_record else None
+        if change.removed or pool.disruption.managed != record:
             remaining = {"spec": {"disruption": {"budgets": change.budgets}}}
             patch: Json = dict(remaining) if change.removed else {}
-            if pool.disruption.managed is not None:
-                patch["metadata"] = {"annotations": {names.MANAGED_BUDGETS: None}}
+            if pool.disruption.managed != record:
+                text = None if record is None else to_annotation(record)
+                patch["metadata"] = {"annotations": {names.MANAGED_BUDGETS: text}}
             edit = Edit(names.NODEPOOL_KIND, pool.name, stored, patch)
             if _make(cluster, edit, result, dry_run=dry_run):
                 is_blocked = _blocks_drift(remaining)
@@ -105,7 +108,7 @@ def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
         result.notes += (
             f"NodePool {pool.name} keeps the disruption budget {yaml_line(each)}, because no annotation"
             " shows that noderotation added it. Unless it is your own, remove it."
-            for each in change.unrecorded
+            for each in pool.disruption.unrecorded
         )
         for budgets, effect in (
             (change.other_blocks, "blocks drift"),
@@ -113,7 +116,7 @@ def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
         ):
             result.notes += (
                 f"NodePool {pool.name} keeps the disruption budget {yaml_line(each)}, which {effect},"
-                " because it seems to be your own."
+                " because it seems to be your own. To remove it, edit the NodePool."
                 for each in budgets
             )
     return result

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from datetime import datetime
 
 import click
 from click.core import ParameterSource
 
 from hooks.protocol.suggestions import closest_names
+from hooks.rotation.disruption.unrenewed import block_end
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.apply.procedure import Dialogue, apply_suggestion, within_permissions
 from noderotation.console import to_json
@@ -16,6 +18,8 @@ from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
 from noderotation.flags.shared import grouped, output_flag, source_flags
 from noderotation.flags.values import SECOND, duration_flag
+from noderotation.forecast.model.engine.fleet import Fleet
+from noderotation.forecast.set_up_notes import unused_policies
 from noderotation.forecast.suggest.needs import Request
 from noderotation.forecast.suggest.suggestion import Suggestion, suggest
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
@@ -137,6 +141,7 @@ def command(*, source: Source, request: Request, yes: bool, everything: bool, ou
         cluster, now = read_snapshot(source)
         _check_pools(request, sorted(cluster.fleet.node_pools))
         if request.apply:
+            _require_no_lost_policy(cluster.fleet, request, now)
             request = within_permissions(request, source, cluster.release)
         result = suggest(cluster, now, request, progress)
     if request.apply:
@@ -150,6 +155,18 @@ def command(*, source: Source, request: Request, yes: bool, everything: bool, ou
         _print_policies(result, everything=everything)
     if result.is_bad:
         raise click.exceptions.Exit(1)
+
+
+def _require_no_lost_policy(fleet: Fleet, request: Request, now: datetime) -> None:
+    """Raise ClickException if a typo in a selector would get NodePools a second policy, with other hours."""
+    managed = [
+        e for e in fleet.pools() if request.includes(e.name) and block_end(e, now) is not None
+    ]
+    for problem in unused_policies(fleet, managed):
+        raise click.ClickException(
+            f"Nothing was changed, because a NodePool has lost its policy. {problem} Correct or delete"
+            " that policy, and run this command again."
+        )
 
 
 def _check_apply_flags(source: Source, *, yes: bool) -> None:

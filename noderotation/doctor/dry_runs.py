@@ -104,7 +104,7 @@ def _select(installation: Installation, wanted: Sequence[str], pools: list[str])
     if not selected:
         return warning(
             "No RotationPolicy selects a NodePool yet, so the dry runs use every NodePool.",
-            "Apply a RotationPolicy, or name the NodePools that you want to rotate.",
+            "Apply a RotationPolicy or correct its nodePoolSelector, or name the NodePools to rotate.",
         )
     # A NodePool that is scaled to zero has nothing to rotate. If all are, nothing can be verified.
     empty = [name for name in pools if not _has_claims(installation, name)]

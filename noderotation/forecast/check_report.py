@@ -140,6 +140,11 @@ def build_check_report(
         drift = drift_outlook_of(obs, (lives or {}).get(pool.name, ()))
         result.drift.append(drift)
         result.rows += [Row(finding, governing, pool.name) for finding in drift.findings()]
+        if not governance.names and pool.name in result.gaps:
+            message = f"The NodePool is not protected. {result.gaps[pool.name].message}"
+            result.rows.append(
+                Row(warning(ObjectCode.DRIFT_OUTSIDE_WINDOWS, message), None, pool.name)
+            )
         if governance.policy is None:
             _report_ungoverned_pool(
                 result,

@@ -9,6 +9,7 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from hooks.rotation.disruption.budgets import DriftBudgets, drift_budgets_of
+from hooks.rotation.disruption.managed import obstacle_to_writing
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
@@ -221,7 +222,8 @@ def advice(outlooks: Sequence[DriftOutlook]) -> str:
     elif policies := [e.policy.name for e in pools if e.policy and not e.policy.rotate_drifted]:
         steps.append(f"set rotateDrifted: true in {named('RotationPolicy', policies)}")
     # If the policy has rotateDrifted already, the report that the NodePool is not protected has the advice.
-    if steps and (free := [each for each in pools if not each.is_held]):
+    free = [each for each in pools if not each.is_held and not _gets_managed_block(each)]
+    if steps and free:
         are_listed = all(each.pool.disruption.listed_by for each in free)
         steps.append(
             f"stop Karpenter from acting first: {'' if are_listed else 'set manageBudgets: true, or '}add"
@@ -232,6 +234,12 @@ def advice(outlooks: Sequence[DriftOutlook]) -> str:
         if steps
         else ""
     )
+
+
+def _gets_managed_block(outlook: DriftOutlook) -> bool:
+    """Return whether ``rotateDrifted`` alone would make the hook server block the drift."""
+    policy = outlook.policy
+    return policy is not None and obstacle_to_writing(outlook.pool, policy) is None
 
 
 def _is_left_to_karpenter(outlook: DriftOutlook) -> bool:

@@ -32,8 +32,9 @@ def with_expected_budgets(
     if policy is None:
         return replace(pool, drift_is_held=is_held)
     is_kept = obstacle_to_writing(pool, policy) is None
-    runs_out = block_end(pool, now) is not None and not policy.rotate_drifted
-    if (is_kept and not runs_out) or not policy.manage_budgets:
+    runs_out = block_end(pool, now) is not None and not will_block_drift(pool, policy, now)
+    is_released = policy.releases_budgets and not policy.dry_run
+    if is_released or (not runs_out and (is_kept or not policy.manage_budgets)):
         # The hook server writes its entries afresh, or removes them.
         disruption = replace(
             disruption, budgets=disruption.of_user, managed=None, is_expected=is_kept

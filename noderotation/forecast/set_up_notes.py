@@ -23,14 +23,15 @@ SET_UP: Final = "set-up"
 def set_up_notes(fleet: Fleet, shown: Sequence[Pool], now: datetime) -> list[Note]:
     """Return the notes that concern the ``shown`` NodePools."""
     texts = (
-        *_unused_policies(fleet, shown),
+        *unused_policies(fleet, shown),
         *_budgets_that_stop_only_karpenter(fleet, shown, now),
         *missing_reserves(fleet, shown),
     )
     return [Note(text, topic=SET_UP) for text in texts]
 
 
-def _unused_policies(fleet: Fleet, shown: Sequence[Pool]) -> Iterator[str]:
+def unused_policies(fleet: Fleet, shown: Sequence[Pool]) -> Iterator[str]:
+    """Yield a sentence if a policy selects nothing while one of the NodePools has no policy."""
     # A typo in a selector leaves both a NodePool without a policy, and a policy without a NodePool.
     if all(resolve_governance(fleet.policies, pool.labels).names for pool in shown):
         return

@@ -20,7 +20,7 @@ from hooks.rotation.disruption.budgets import (
 )
 from hooks.rotation.disruption.consolidation_pause import consolidation_pause, time_after_window
 from hooks.rotation.disruption.managed import obstacle_to_writing
-from hooks.rotation.model.disruption import DEFAULT_BUDGETS, OWN_SPELLING, Disruption
+from hooks.rotation.model.disruption import DEFAULT_BUDGETS, Disruption
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedDuration
@@ -70,6 +70,8 @@ class Unblocking:
 
     budgets: list[object]
     removed: list[object]
+    needs_record: bool
+    """Whether a second sweep would remove further budgets unless an empty record stays."""
 
     @property
     def other_blocks(self) -> list[object]:
@@ -81,37 +83,32 @@ class Unblocking:
         """The remaining budgets that are written like a recommended pause of consolidation."""
         return [each for each in self.budgets if _pause_length(each)]
 
-    @property
-    def unrecorded(self) -> list[object]:
-        """The remaining budgets that are spelled like the hook server's, whose record may have been lost."""
-        zeros = (e for e in self.budgets if isinstance(e, dict) and e.get("nodes") == "0")
-        return [each for each in zeros if str(each.get("duration")).endswith(OWN_SPELLING)]
-
 
 def unblocking_of(pool: Pool, policies: tuple[Policy, ...], now: datetime) -> Unblocking:
     """Return what remains of a NodePool's budgets when noderotation is uninstalled."""
-    budgets = pool.disruption.budgets
-    unwanted: list[object] = [each.manifest for each in pool.disruption.own]
+    disruption = pool.disruption
+    unwanted: list[object] = [each.manifest for each in disruption.own]
+    recognized = _added_by_user(pool, policies, now)
     # With a record, the hook server has kept the budgets, so the user has written none for it.
-    if pool.disruption.managed is None or pool.disruption.listed_by:
-        unwanted += _added_by_user(pool, policies, now)
-    removed = [each for each in budgets if each in unwanted]
-    return Unblocking(without(budgets, removed), removed)
+    has_record = disruption.managed is not None and not disruption.listed_by
+    if not has_record:
+        unwanted += recognized
+    removed = [each for each in disruption.budgets if each in unwanted]
+    needs_record = has_record and bool(recognized)
+    return Unblocking(without(disruption.budgets, removed), removed, needs_record)
 
 
 def _added_by_user(pool: Pool, policies: tuple[Policy, ...], now: datetime) -> list[object]:
-    """Return the budgets that the user has added for noderotation, as far as their content shows it."""
+    """Return the budgets that the user may have added for noderotation, as far as their content shows it."""
     advised = _advised_pauses(pool, policies, now)
-    pauses = [
-        each
-        for each in pool.disruption.budgets
-        if each in advised or _is_usual_pause(each, pool.termination_grace_period)
-    ]
+    budgets = pool.disruption.of_user
+    grace = pool.termination_grace_period
+    pauses = [each for each in budgets if each in advised or _is_usual_pause(each, grace)]
     policy = resolve_governance(policies, pool.labels).policy
-    # A first sweep has removed the record. Only pauses could show that the block was for noderotation.
+    # Such a policy needs no block of the user's, unless the patches failed and the user added pauses too.
     if policy is not None and obstacle_to_writing(pool, policy) is None and not pauses:
         return []
-    return [*DRIFT_BLOCKS, *pauses]
+    return [*(each for each in budgets if each in DRIFT_BLOCKS), *pauses]
 
 
 def _is_usual_pause(budget: object, grace: ParsedDuration) -> bool:

@@ -17,6 +17,7 @@ from tests.support.mergepatch import merged
 
 OURS = OwnBudget(BudgetPurpose.DRIFT, "55 8 10 11 *", "168h5m0s")
 RECORD = {names.MANAGED_BUDGETS: to_annotation(ManagedBudgets((OURS,)))}
+DAMAGED: Object = {"annotations": {names.MANAGED_BUDGETS: "{"}}
 BUDGETS: Object = {"f:spec": {"f:disruption": {"f:budgets": {}}}}
 EXPIRE_AFTER: Object = {"f:spec": {"f:template": {"f:spec": {"f:expireAfter": {}}}}}
 EVERYTHING: Object = merged(
@@ -46,6 +47,7 @@ def stored(metadata: Object, *budgets: object) -> Object:
     [
         (stored(owned("Terraform", EVERYTHING) | {"annotations": RECORD}, OURS.manifest), ""),
         (stored(owned("any", BUDGETS) | {"annotations": RECORD}, DEFAULT, OURS.manifest), ""),
+        (stored(owned("Terraform", EVERYTHING) | DAMAGED, DEFAULT, OURS.manifest), ""),
         # The NodePool was edited before noderotation was installed.
         (stored(owned("Terraform", EVERYTHING)), ""),
         (stored(owned("Terraform", EVERYTHING) | {"annotations": RECORD}), "Terraform"),

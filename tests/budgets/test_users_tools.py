@@ -163,6 +163,54 @@ def test_a_block_from_before_the_installation_stays(stage: Managed) -> None:
         assert "because it seems to be your own" in said(swept)
 
 
+@pytest.mark.parametrize("before", ["deleted", "run out", "turned off", "damaged"])
+def test_no_sweep_takes_the_teams_block_without_a_policy(stage: Managed, before: str) -> None:
+    stage.add_pool(budgets=[OWN, BLOCK])
+    stage.govern()
+    if before == "turned off":
+        stage.govern(manageBudgets=False)
+    stage.api.delete("RotationPolicy", "nightly")
+    if before == "damaged":
+        stage.mark(names.MANAGED_BUDGETS, "{")
+    stage.skip(8 * DAY if before == "run out" else HOUR)
+    stage.uninstall()
+    for _ in range(2):
+        assert stage.command("sweep", "--unblock-drift").status == 3
+        assert stage.budgets()[:2] == [OWN, BLOCK]
+
+
+def test_a_tool_that_restores_an_old_record_does_not_fill_the_list(governed: Managed) -> None:
+    exported = governed.marks()[names.MANAGED_BUDGETS]
+    governed.skip(2 * DAY)
+    for _ in range(12):
+        governed.mark(names.MANAGED_BUDGETS, exported)
+        governed.pause(600)
+    assert (len(governed.budgets()) < 6, governed.unprotected() is None) == (True, False)
+    governed.skip(8 * DAY)
+    assert (governed.blocks("Drifted"), governed.unprotected()) == (True, None)
+
+
+def test_a_policy_reports_the_one_nodepool_that_it_has_lost(stage: Managed) -> None:
+    stage.add_pool()
+    stage.add_pool("pb")
+    both = {"matchExpressions": [{"key": "pool", "operator": "In", "values": ["pa", "pb"]}]}
+    stage.govern(nodePoolSelector=both)
+    stage.api.patch("NodePool", "pb", {"metadata": {"labels": {"pool": "bp"}}})
+    stage.skip(DAY)
+    assert (stage.unprotected() or {})["message"].startswith("NodePool pb: It is not protected.")
+    stage.skip(7 * DAY)
+    assert stage.unprotected() is None
+
+
+def test_a_typo_gets_no_second_policy(governed: Managed) -> None:
+    governed.cluster.clock.advance_to(datetime.now(UTC))
+    governed.pause(61)
+    governed.govern(nodePoolSelector=TYPO)
+    refused = governed.command_at_once("suggest", "--apply", "--yes")
+    assert (refused.status, "has lost its policy" in said(refused)) == (1, True)
+    assert "To end the block now" in said(governed.command_at_once("check"))
+
+
 def test_a_person_can_stop_karpenter_and_undo_that_all_day(governed: Managed) -> None:
     for _ in range(12):
         governed.set_budgets(STOP_ALL)

@@ -45,7 +45,10 @@ NOT_RENEWING: dict[str, Policies] = {
     "without rotateDrifted": policies(rotateDrifted=False),
     "fatal finding": policies(ageThreshold="400h"),
     "dry run": policies(dryRun=True),
+    "without manageBudgets": (parse_policy(policy(rotateDrifted=True)),),
+    "a plain catch-all policy": (parse_policy(policy()),),
 }
+KEEP_RECORD = {"invalid", "conflict", "dry run"}
 
 
 def nodepool(*entries: OwnBudget, **settings: Any) -> Pool:
@@ -93,8 +96,12 @@ def outcome_of(change: BudgetChange | None) -> Outcome:
         *((nodepool(DUE), each, "untouched") for each in NOT_RENEWING.values()),
         *((nodepool(), each, "untouched") for each in NOT_RENEWING.values()),
         # Cron has no year, so an entry that has run out would return.
-        *((nodepool(EXPIRED), e, "removed") for why, e in NOT_RENEWING.items() if why != "dry run"),
-        (nodepool(DUE, PAUSE), (), "untouched"),
+        *(
+            (nodepool(EXPIRED), e, "removed")
+            for why, e in NOT_RENEWING.items()
+            if why not in KEEP_RECORD
+        ),
+        (replace(nodepool(DUE, PAUSE), freeze=NOW + HOUR), (), "untouched"),
         (nodepool(WEEKLY), (), "removed"),
     ],
 )
@@ -122,7 +129,29 @@ def test_a_new_block_is_active_by_a_slow_clock_and_ends_with_its_lease(lease: ti
 def test_a_block_that_is_not_renewed_is_no_protection(subject: Pool, governing: Policies) -> None:
     (gap,) = protection_gaps([subject], governing, NOW).values()
     assert (gap.drift, gap.drift_from) == (True, DUE_ENDS)
-    assert gap.budgets or "To end the block now" in gap.advice
+    assert "To end the block now" in gap.message or subject.disruption != nodepool(DUE).disruption
+
+
+def test_a_cancelled_pause_ends_without_a_policy_too() -> None:
+    change = change_of(nodepool(DUE, PAUSE), ())
+    assert change is not None
+    assert change.budgets == (DEFAULT, DUE.manifest)
+
+
+def test_a_removed_entry_returns_as_it_was() -> None:
+    change = change_of(nodepool(FRESH, budgets=(DEFAULT,)), MANAGING)
+    assert change is not None
+    assert change.budgets == (DEFAULT, FRESH.manifest)
+
+
+def test_an_invalid_policy_is_still_reported_after_the_block_has_run_out() -> None:
+    assert change_of(nodepool(EXPIRED), NOT_RENEWING["invalid"]) is None
+    assert protection_gaps([nodepool(EXPIRED)], NOT_RENEWING["invalid"], NOW)
+
+
+def test_the_last_patch_keeps_a_failure_to_join() -> None:
+    change = change_of(replace(nodepool(DUE), failed_setup="a"), policies(manageBudgets=False))
+    assert change == BudgetChange((DEFAULT,), ManagedBudgets((), "a"))
 
 
 def test_a_block_that_is_renewed_or_gone_for_good_is_not_reported() -> None:

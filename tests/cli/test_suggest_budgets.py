@@ -174,6 +174,25 @@ def test_a_user_of_git_gets_no_kubectl_patch(managed: Installed, run: Run) -> No
     assert ("In Git" in steps[0]["message"], steps[0]["commands"]) == (True, [])
 
 
+def test_a_user_of_kubectl_apply_is_told_to_change_the_file_too(
+    managed: Installed, run: Run
+) -> None:
+    put(managed.server, ordinary(managedFields=[owner("kubectl", "Apply", LIFETIME)]))
+    text = run("suggest", "--all").output
+    assert '"expireAfter":"1392h"' in text
+    assert "Also in the manifest of NodePool api: {spec: {template: {spec: {expireAfter" in text
+
+
+def test_a_reserve_that_lets_all_nodes_grow_older_says_so(managed: Installed, run: Run) -> None:
+    run(*APPLY, "--yes")
+    put(
+        managed.server,
+        merged(ordinary("later"), {"spec": {"template": {"spec": {"expireAfter": "336h"}}}}),
+    )
+    text = " ".join(run(*APPLY, "--yes", "--add-reserve").stdout.split())
+    assert "The nodes of NodePool later now expire before maxAge" in text
+
+
 def test_a_second_run_keeps_a_block_from_before_the_installation(
     managed: Installed, run: Run
 ) -> None:

@@ -14,7 +14,7 @@ from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from hooks.rotation.disruption.budgets import active_until
+from hooks.rotation.disruption.budgets import active_until, blocks_drift
 from hooks.rotation.disruption.consolidation_pause import (
     can_pause,
     time_after_window,
@@ -23,7 +23,6 @@ from hooks.rotation.model.disruption import (
     DEFAULT_BUDGETS,
     MAX_BUDGETS,
     BudgetPurpose,
-    Disruption,
     ManagedBudgets,
     OwnBudget,
 )
@@ -38,6 +37,8 @@ from hooks.rotation.policy.unrotatable import is_retired
 Policies = tuple[Policy | InvalidPolicy, ...]
 
 _RENEWALS_PER_LEASE: Final = 7
+_MAX_UNRECORDED: Final = 3
+"""One lost record leaves two entries behind at most. More show that it keeps being lost."""
 _HOUR: Final = timedelta(hours=1)
 _AFTERMATH: Final = timedelta(hours=1)
 """How long consolidation stays paused after an attempt or an eviction, so that it moves no Pod once more."""
@@ -145,25 +146,35 @@ def wanted_change(
 
     ``lease`` is the longest time for which a timed entry lasts. ``exposed`` is from :func:`exposed_until`.
     """
-    policy = resolve_governance(policies, pool.labels).policy
-    disruption = pool.disruption
-    if pool.deleting or disruption.listed_by or (policy is not None and policy.dry_run):
+    governance = resolve_governance(policies, pool.labels)
+    policy = governance.policy
+    if pool.deleting or pool.built_in or pool.disruption.listed_by:
         return None
     if policy is None:
-        running_out = tuple(each for each in disruption.own if _is_running(each, now))
-        return _change_to(running_out, pool.failed_setup if running_out else "", disruption)
-    if not policy.manage_budgets:
-        return _change_to((), "", disruption)
-    if pool.built_in:
+        # Under an invalid policy, the record of a block that has run out keeps the NodePool reported.
+        return None if governance.names else _change_to(_running_out(pool, now), pool)
+    if policy.dry_run:
         return None
-    entries = _wanted_entries(pool, policy, now, lease, exposed)
-    return _change_to(entries, pool.failed_setup, disruption)
+    if policy.manage_budgets:
+        return _change_to(_wanted_entries(pool, policy, now, lease, exposed), pool)
+    return _change_to(() if policy.releases_budgets else _running_out(pool, now), pool)
 
 
-def _change_to(
-    entries: tuple[OwnBudget, ...], failed_setup: str, disruption: Disruption
-) -> BudgetChange | None:
-    record = ManagedBudgets(entries, failed_setup) if entries or failed_setup else None
+def _running_out(pool: Pool, now: datetime) -> tuple[OwnBudget, ...]:
+    """Return the entries that stay until their end in a NodePool whose budgets no policy manages."""
+    entries = [_active(BudgetPurpose.DRIFT, pool, now)]
+    if pool.is_frozen(now) or pool.failures is not None:
+        entries.append(_active(BudgetPurpose.PAUSE, pool, now))
+    return tuple(filter(None, entries))
+
+
+def _change_to(entries: tuple[OwnBudget, ...], pool: Pool) -> BudgetChange | None:
+    disruption = pool.disruption
+    if not entries and disruption.managed is None:
+        return None
+    # Without a record, `sweep` would take the user's own drift block for one that noderotation has advised.
+    is_needed = entries or pool.failed_setup or any(map(blocks_drift, disruption.of_user))
+    record = ManagedBudgets(entries, pool.failed_setup) if is_needed else None
     if record == disruption.managed and entries == disruption.own:
         return None
     budgets = (*disruption.of_user, *(each.manifest for each in entries))
@@ -178,6 +189,10 @@ def _wanted_entries(
 ) -> tuple[OwnBudget, ...]:
     """Return the entries that fit beside the user's, the most important first."""
     of_user = pool.disruption.of_user
+    # A tool that keeps restoring an old record would get one more entry each time, until the list is full.
+    left_behind = (active_until(each, now) or now for each in pool.disruption.unrecorded)
+    if sum(end > now + lease / 2 for end in left_behind) >= _MAX_UNRECORDED:
+        return pool.disruption.own
     room = MAX_BUDGETS - len(of_user)
     can_rotate = not why_not_rotated(pool, policy, now)
     entries: list[OwnBudget | None] = []
@@ -207,22 +222,16 @@ def _stopped_until(pool: Pool, policy: Policy, now: datetime) -> datetime | None
 def _active(purpose: BudgetPurpose, pool: Pool, now: datetime) -> OwnBudget | None:
     """Return the NodePool's timed entry with this purpose, unless it has run out."""
     entry = pool.disruption.own_for(purpose)
-    return entry if entry is not None and _is_running(entry, now) else None
-
-
-def _is_running(entry: OwnBudget, now: datetime) -> bool:
-    """Return whether the entry names one date, and has not run out yet."""
-    is_timed = entry.purpose is not BudgetPurpose.WINDOWS
-    return is_timed and active_until(entry.manifest, now) is not None
+    return entry if entry is not None and active_until(entry.manifest, now) else None
 
 
 def _timed(purpose: BudgetPurpose, pool: Pool, now: datetime, until: datetime) -> OwnBudget:
-    """Return an entry that lasts until about ``until``: the present one, unless it is due for renewal."""
-    present = _active(purpose, pool, now)
-    if present is not None:
-        end = active_until(present.manifest, now) or now
-        if until - end <= max((until - now) / _RENEWALS_PER_LEASE, timedelta(minutes=1)):
-            return present
+    """Return an entry that lasts until about ``until``: the recorded one, unless it is due for renewal."""
+    # A removed entry returns as it was, so it is still recognized if the user restores a saved list.
+    for recorded in (each for each in pool.disruption.recorded if each.purpose is purpose):
+        end = active_until(recorded.manifest, now)
+        if end and until - end <= max((until - now) / _RENEWALS_PER_LEASE, timedelta(minutes=1)):
+            return recorded
     # The entry replaces the previous one, so it must be active at once even if Karpenter's clock is behind.
     start = (now - MAX_CLOCK_SKEW).astimezone(UTC).replace(second=0, microsecond=0)
     minutes = -(-(until - start) // timedelta(minutes=1))

@@ -25,6 +25,7 @@ from hooks.rotation.disruption.managed import (
     why_not_rotated,
 )
 from hooks.rotation.disruption.unrenewed import (
+    END_NOW,
     block_end,
     gap_without_policy,
     gap_without_rotate_drifted,
@@ -83,7 +84,7 @@ def protection_gap(pool: Pool, policy: Policy | None, now: datetime) -> Gap | No
     """Return why the NodePool is not protected, or None if its budgets are all that its policy relies on."""
     if policy is None or pool.deleting:
         return None
-    if policy.manage_budgets and not policy.rotate_drifted and block_end(pool, now) is not None:
+    if not policy.rotate_drifted and block_end(pool, now) is not None:
         return gap_without_rotate_drifted(pool, policy, now)
     obstacle = _obstacle(pool, policy, now)
     has_room = len(pool.disruption.of_user) <= _MAX_OF_USER
@@ -112,6 +113,8 @@ def _with_budgets_to_add(
     """Return the gap with the budgets that its advice announces, and with their cost."""
     if not gap.advice.endswith(":"):
         return with_way_to_end_block(gap)
+    if gap.obstacle is Obstacle.NOT_MANAGED and gap.drift_from is not None:
+        gap = replace(gap, why=f"Nothing renews the drift block. {END_NOW}")
     if pauses:
         gap = replace(gap, why=f"{gap.why} {_cost_of_pauses(pool, policy, now)}")
     budgets = (DRIFT_BUDGET, *pauses) if gap.drift else pauses

@@ -14,10 +14,7 @@ from hooks.rotation.model.disruption import BudgetPurpose
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 
-_END_NOW: Final = (
-    "To end the block now, remove it with `kubectl edit nodepool`, or select the NodePool with"
-    " manageBudgets: false."
-)
+END_NOW: Final = "To end the block now, remove it with `kubectl edit nodepool`."
 _NO_VALID_POLICY: Final = (
     "No disruption budgets are written while the RotationPolicy is invalid or conflicts with another.",
     "Run `noderotation check`, and correct the policy.",
@@ -41,10 +38,11 @@ def is_blocked_by_user(pool: Pool) -> bool:
 
 def gap_without_rotate_drifted(pool: Pool, policy: Policy, now: datetime) -> Gap | None:
     """Return the gap of a NodePool whose policy has dropped ``rotateDrifted``."""
-    why = f"RotationPolicy {policy.name} lacks rotateDrifted, so the drift block is not renewed."
-    return _unblocked(
-        pool, Obstacle.CANNOT_ROTATE, why, "To keep it, set rotateDrifted: true.", now
-    )
+    why = f"RotationPolicy {policy.name} does not set rotateDrifted, so the drift block is not renewed."
+    advice = "If that is a mistake, set rotateDrifted: true."
+    if not policy.dry_run:
+        advice += " Otherwise manageBudgets: false removes all of noderotation's budgets."
+    return _unblocked(pool, Obstacle.CANNOT_ROTATE, why, advice, now)
 
 
 def gap_without_policy(
@@ -91,5 +89,5 @@ def gaps_while_stopped(pools: Iterable[Pool], now: datetime) -> dict[str, Gap]:
 def with_way_to_end_block(gap: Gap) -> Gap:
     """Return the gap with advice on how to end its drift block, if that is still active."""
     if gap.drift and gap.drift_from is not None:
-        return replace(gap, advice=f"{gap.advice} {_END_NOW}")
+        return replace(gap, advice=f"{gap.advice} {END_NOW}")
     return gap

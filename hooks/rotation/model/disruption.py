@@ -103,6 +103,12 @@ class Disruption:
                 remaining.remove(each.manifest)
         return tuple(remaining)
 
+    @property
+    def unrecorded(self) -> tuple[object, ...]:
+        """The user's budgets that are spelled like noderotation's, whose record may have been lost."""
+        zeros = (e for e in self.of_user if isinstance(e, dict) and e.get("nodes") == "0")
+        return tuple(each for each in zeros if str(each.get("duration")).endswith(OWN_SPELLING))
+
     def own_for(self, purpose: BudgetPurpose) -> OwnBudget | None:
         """Return noderotation's first entry with this purpose, or None if the NodePool has none."""
         return next((each for each in self.own if each.purpose is purpose), None)

@@ -145,6 +145,8 @@ class Policy:
     drift_deadline: timedelta | None = None
     repairs_outside_windows: bool = False
     manage_budgets: bool = False
+    releases_budgets: bool = field(default=False, compare=False)
+    """Whether the policy says ``manageBudgets: false``. One that omits the field may apply by mistake."""
     rotate_ahead: bool = False
     safety: Safety = Safety()
     pre_pull: PrePull | None = None

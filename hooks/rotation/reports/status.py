@@ -6,7 +6,7 @@ NodeClaim on each change. No rotation decision depends on the status.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
@@ -31,7 +31,6 @@ from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.reports.ready_condition import (
     PreviousCondition,
     ReadyCondition,
-    SelectedPools,
     compute_ready_condition,
     group_selected_pools,
 )
@@ -130,12 +129,11 @@ def status_of(
     *,
     suspended: bool = False,
     troubles: Mapping[str, PreviousCondition] = MappingProxyType({}),
-    list_pools: Callable[[], tuple[Pool, ...]] = tuple,
 ) -> PolicyStatus:
     """Return the status of the RotationPolicy ``policy``.
 
     ``policies`` must contain all RotationPolicies. ``shown`` is the previous Ready condition, if any, and
-    ``troubles`` has the other previous conditions, by type. ``list_pools`` reads all NodePools.
+    ``troubles`` has the other previous conditions, by type.
     """
     # `pools` can be in any order, and need not include NodePools that no selector of the policy matches.
     policy_standing = group_selected_pools(policy, policies, pools)
@@ -153,7 +151,8 @@ def status_of(
     # The passing of time changes the status only when a maintenance window or an exclusion begins or
     # ends, or when a NodePool's freeze (a user's pause) ends.
     next_change = min(filter(None, (next_change, *(hold.until for hold in holds))), default=None)
-    lost = _pools_without_policy(policy_standing, policies, list_pools)
+    # A NodePool without a policy is reported here while its drift block runs out.
+    lost = (pool for pool in pools if not resolve_governance(policies, pool.labels).names)
     listed = policy_standing.governed[:MAX_POOLS_IN_STATUS]
     return PolicyStatus(
         generation=policy.generation,
@@ -173,17 +172,6 @@ def status_of(
         if next_change is None
         else min(next_change - now, MAX_RESYNC_DELAY),
     )
-
-
-def _pools_without_policy(
-    standing: SelectedPools,
-    policies: tuple[Policy | InvalidPolicy, ...],
-    list_pools: Callable[[], tuple[Pool, ...]],
-) -> list[Pool]:
-    """Return the NodePools that no policy selects, if this policy's selector may have a typo."""
-    if standing.governed or standing.contested or standing.outranked:
-        return []
-    return [pool for pool in list_pools() if not resolve_governance(policies, pool.labels).names]
 
 
 def phase_of(lane: Lane) -> Phase:

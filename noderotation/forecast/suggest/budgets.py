@@ -41,8 +41,8 @@ _OWN_BLOCK: Final = (
     " need it for another reason."
 )
 _LISTED: Final = (
-    "To let noderotation keep the disruption budgets of {}, set manageBudgets: true, and then remove"
-    " budgets from the manifest. You then need to add none."
+    "Instead of adding disruption budgets to {}, you can let noderotation keep them. Apply a policy with"
+    " manageBudgets: true, wait until no node is Drifted, and then remove budgets from the manifest."
 )
 
 

@@ -63,7 +63,7 @@ class PoolChange:
     fixes: Code | None = None
     """The finding that ``check`` reports until this optional change is made."""
     manager: str = ""
-    """The GitOps tool that would revert ``command``, so that the change belongs in the manifests."""
+    """The tool that would revert ``command``, so that the change belongs in the manifests."""
 
     @property
     def adds_reserve(self) -> bool:
@@ -118,8 +118,10 @@ def pool_changes(
 
 def _with_manager(change: PoolChange, manifest: Mapping[str, Any]) -> PoolChange:
     manager = manager_of_fields(manifest, change.patch)
-    # A user of kubectl can run the command, and is told to change the file too.
-    return change if manager == KUBECTL else replace(change, manager=manager)
+    # A handwritten file does not show how it is applied.
+    if manager == KUBECTL and not manifest["metadata"].get("uid"):
+        return change
+    return replace(change, manager=manager)
 
 
 def _add_budgets(needs: Needs, _: Fleet, *, budgets: Mapping[str, Budgets]) -> PoolChange | None:

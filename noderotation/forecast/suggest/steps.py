@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Final, Literal
 
+from noderotation.forecast.ownership import KUBECTL
 from noderotation.forecast.recommended import CHART_VALUES
 from noderotation.forecast.release import INSTALL_COMMAND, Release
 from noderotation.forecast.suggest.pool_changes import (
@@ -31,7 +32,7 @@ class Step:
     """Whether the suggested policies rely on the step."""
     helm_values: Mapping[str, object] = field(default_factory=dict)
     for_git: Sequence[PoolChange] = ()
-    """The changes that have no command, because a GitOps tool would revert it."""
+    """The changes that belong in a manifest, because its next apply would revert a command."""
 
 
 def steps_of(
@@ -85,7 +86,8 @@ def _pool_steps(changes: Iterable[PoolChange]) -> list[Step]:
         alike = list(group)
         purposes = {change.purpose for change in alike}
         message = alike[0].purpose if len(purposes) == 1 else topic
-        commands = [change.command for change in alike if not change.manager]
+        # A user of kubectl can run the command, but has to change the file too.
+        commands = [change.command for change in alike if change.manager in {"", KUBECTL}]
         for_git = [change for change in alike if change.manager]
         steps.append(Step("changeNodePools", message, commands, alike[0].required, for_git=for_git))
     return steps

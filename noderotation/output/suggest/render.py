@@ -15,6 +15,7 @@ from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.plan.policy_changes import DEFAULT_WINDOW
+from noderotation.forecast.ownership import KUBECTL
 from noderotation.forecast.suggest.drafts import Draft
 from noderotation.forecast.suggest.problems import MORE_HOURS, Problem
 from noderotation.forecast.suggest.steps import Step
@@ -217,7 +218,10 @@ def git_edits(step: Step) -> Iterator[str]:
     """Yield a line for each of the step's changes that the user has to commit."""
     for change in step.for_git:
         pools = named_pools(change.pools, len(change.pools))
-        yield f"In Git, for {pools} ({change.manager}): {yaml_line(change.patch)}"
+        place = f"In Git, for {pools} ({change.manager})"
+        if change.manager == KUBECTL:
+            place = f"Also in the manifest of {pools}"
+        yield f"{place}: {yaml_line(change.patch)}"
 
 
 def _describe_unsolved(suggestion: Suggestion) -> list[str]:
