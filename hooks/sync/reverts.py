@@ -12,7 +12,6 @@ from typing import Final
 
 from hooks.lru import LRUCache
 from hooks.rotation.model.codes import ObjectCode
-from hooks.rotation.model.disruption import OwnBudget
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import event_about, event_name
@@ -33,9 +32,9 @@ _NOTE: Final = (
 
 @dataclass(frozen=True, slots=True)
 class _Patches:
-    """The latest patches of one NodePool that all began with the same entries."""
+    """The latest patches of one NodePool that all began with the same entries and record."""
 
-    before: tuple[OwnBudget, ...]
+    before: tuple[object, ...]
     count: int
     last: datetime
 
@@ -50,7 +49,7 @@ class Reverts:
         """Count a patch of the NodePool ``before``."""
         undone = self._undone(before, now)
         count = 1 if undone is None else undone.count + 1
-        self._patches.put(before.uid, _Patches(before.disruption.own, count, now))
+        self._patches.put(before.uid, _Patches(_state_of(before), count, now))
 
     def must_wait(self, pool: Pool, now: datetime) -> bool:
         """Return whether it is too soon to patch the NodePool again."""
@@ -71,4 +70,9 @@ class Reverts:
         patches = self._patches.get(pool.uid)
         if patches is None or now - patches.last > _QUIET:
             return None
-        return patches if patches.before == pool.disruption.own else None
+        return patches if patches.before == _state_of(pool) else None
+
+
+def _state_of(pool: Pool) -> tuple[object, ...]:
+    """Return the parts of a NodePool that a patch changes."""
+    return pool.disruption.own, pool.disruption.managed

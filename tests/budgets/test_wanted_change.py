@@ -28,6 +28,7 @@ DUE_ENDS = datetime(2026, 11, 15, 9, tzinfo=UTC)
 EXPIRED = OwnBudget(BudgetPurpose.DRIFT, "55 8 1 11 *", "168h5m0s")
 PAUSE = OwnBudget(BudgetPurpose.PAUSE, "55 8 10 11 *", "10h0m0s")
 WEEKLY = OwnBudget(BudgetPurpose.WINDOWS, "0 0 * * *", "20h0m0s")
+LONG_FREEZE = {"nodes": "0", "schedule": "0 0 * * mon", "duration": "150h0m0s"}
 
 Outcome = Literal["untouched", "renewed", "removed"]
 
@@ -88,6 +89,8 @@ def outcome_of(change: BudgetChange | None) -> Outcome:
         (nodepool(DUE), policies(suspend=True), "renewed"),
         (nodepool(FRESH, budgets=(DEFAULT,)), MANAGING, "renewed"),
         (nodepool(DUE, refusal="A webhook said no."), MANAGING, "renewed"),
+        (nodepool(budgets=(DEFAULT, *[FRESH.manifest] * 3)), MANAGING, "untouched"),
+        (nodepool(budgets=(DEFAULT, *[LONG_FREEZE] * 3)), MANAGING, "renewed"),
         (nodepool(DUE, listed_by="helm"), MANAGING, "untouched"),
         (replace(nodepool(DUE), deleting=True), MANAGING, "untouched"),
         (replace(nodepool(), built_in=True), MANAGING, "untouched"),

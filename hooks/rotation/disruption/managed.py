@@ -38,7 +38,7 @@ Policies = tuple[Policy | InvalidPolicy, ...]
 
 _RENEWALS_PER_LEASE: Final = 7
 _MAX_UNRECORDED: Final = 3
-"""One lost record leaves two entries behind at most. More show that it keeps being lost."""
+"""So many drift blocks without a record show that the record keeps being lost."""
 _HOUR: Final = timedelta(hours=1)
 _AFTERMATH: Final = timedelta(hours=1)
 """How long consolidation stays paused after an attempt or an eviction, so that it moves no Pod once more."""
@@ -190,7 +190,7 @@ def _wanted_entries(
     """Return the entries that fit beside the user's, the most important first."""
     of_user = pool.disruption.of_user
     # A tool that keeps restoring an old record would get one more entry each time, until the list is full.
-    left_behind = (active_until(each, now) or now for each in pool.disruption.unrecorded)
+    left_behind = (active_until(each, now) or now for each in pool.disruption.unrecorded_blocks)
     if sum(end > now + lease / 2 for end in left_behind) >= _MAX_UNRECORDED:
         return pool.disruption.own
     room = MAX_BUDGETS - len(of_user)

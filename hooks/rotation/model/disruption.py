@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
@@ -109,6 +110,17 @@ class Disruption:
         zeros = (e for e in self.of_user if isinstance(e, dict) and e.get("nodes") == "0")
         return tuple(each for each in zeros if str(each.get("duration")).endswith(OWN_SPELLING))
 
+    @property
+    def unrecorded_blocks(self) -> tuple[object, ...]:
+        """Those of the ``unrecorded`` budgets that begin on one date and block drift."""
+        return tuple(filter(_is_dated_block, self.unrecorded))
+
     def own_for(self, purpose: BudgetPurpose) -> OwnBudget | None:
         """Return noderotation's first entry with this purpose, or None if the NodePool has none."""
         return next((each for each in self.own if each.purpose is purpose), None)
+
+
+def _is_dated_block(budget: object) -> bool:
+    if not isinstance(budget, dict) or budget.get("reasons") != [DRIFTED]:
+        return False
+    return re.fullmatch(r"([0-9]+ ){4}[*]", str(budget.get("schedule"))) is not None
