@@ -63,8 +63,9 @@ def test_evaluate_quotes_the_comparison_with_tuned_karpenter() -> None:
 
 def test_the_readme_counts_the_clusters_in_which_a_workload_fared_worse() -> None:
     measured = " ".join(MEASUREMENTS.split())
-    (ordinary,) = re.findall(
-        r"worse off with noderotation in (\d+) clusters?, against either", measured
+    ((ordinary, ordinary_tuned),) = re.findall(
+        r"with noderotation in (\d+) clusters? against stock Karpenter, and in (\d+) against",
+        measured,
     )
     ((stock, tuned),) = re.findall(
         r"in (\d+) clusters?\*\*, and than with tuned Karpenter in (\d+)", measured
@@ -72,4 +73,4 @@ def test_the_readme_counts_the_clusters_in_which_a_workload_fared_worse() -> Non
     assert re.findall(
         r"in (\d+) ordinary clusters?, and in (\d+) with a bad image \((\d+) and (\d+) against",
         " ".join(README.split()),
-    ) == [(ordinary, stock, ordinary, tuned)]
+    ) == [(ordinary, stock, ordinary_tuned, tuned)]

@@ -133,7 +133,9 @@ def test_a_new_nodepool_is_protected_and_our_patches_drift_no_node(plane: Contro
     selector = {"matchLabels": {"budgets": "given-back"}}
     windows = [window(hours_ahead=6)]
     plane.api.apply_objects(
-        policy("given-back", nodePoolSelector=selector, maintenanceWindows=windows)
+        policy(
+            "given-back", nodePoolSelector=selector, maintenanceWindows=windows, manageBudgets=False
+        )
     )
     pool.await_budgets(0)
     plane.api.delete("RotationPolicy", "given-back")

@@ -303,8 +303,8 @@ def admit(user: Shell, block: str) -> None:
                 "://" not in first
             ):
                 judge = "mkdir -p doc; cat >doc/kustomization.yaml; kubectl kustomize doc"
-            case {"kind": "Kustomization"}:
-                continue  # test_snippets.py
+            case {"kind": "Kustomization" | "HelmRelease"}:
+                continue  # Flux is not installed. test_snippets.py renders these.
             case [{"name": "RemovePodsViolatingNodeTaints"}]:
                 continue  # tests/cli/test_doctor_descheduler.py
             case {"kind": _}:

@@ -92,6 +92,12 @@ def test_flux_finds_its_path_and_image(shell: Shell) -> None:
     assert policies["spec"]["dependsOn"] == [{"name": ours["metadata"]["name"]}]
 
 
+def test_the_helm_release_renders_and_has_what_its_hooks_need(shell: Shell) -> None:
+    spec = yaml.safe_load(blocks("docs/guides/gitops.md", "yaml", "With a HelmRelease")[0])["spec"]
+    assert_recommended(shell.run("helm template build/chart -f -", yaml.safe_dump(spec["values"])))
+    assert (spec["persistentClient"], spec["waitStrategy"]) == (False, {"name": "legacy"})
+
+
 @pytest.mark.parametrize(
     ("status", "health"),
     [
