@@ -26,7 +26,13 @@ class Note:
     """The NodePool, if the note is about exactly one."""
     topic: (
         Literal[
-            "ignored objects", "no policy", "not running", "overlay", "pace", "set-up", "wrong kind"
+            "ignored objects",
+            "no policy",
+            "not running",
+            "overlay",
+            "pace",
+            "unused policy",
+            "wrong kind",
         ]
         | None
     ) = None

@@ -16,18 +16,18 @@ from noderotation.forecast.inputs import Note
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.wording import named, named_pools
 
-SET_UP: Final = "set-up"
-"""The topic of these notes."""
+UNUSED_POLICY: Final = "unused policy"
+"""The topic of the note that can explain why a NodePool is not protected."""
 
 
 def set_up_notes(fleet: Fleet, shown: Sequence[Pool], now: datetime) -> list[Note]:
     """Return the notes that concern the ``shown`` NodePools."""
-    texts = (
-        *unused_policies(fleet, shown),
+    unused = (Note(text, topic=UNUSED_POLICY) for text in unused_policies(fleet, shown))
+    others = (
         *_budgets_that_stop_only_karpenter(fleet, shown, now),
         *missing_reserves(fleet, shown),
     )
-    return [Note(text, topic=SET_UP) for text in texts]
+    return [*unused, *map(Note, others)]
 
 
 def unused_policies(fleet: Fleet, shown: Sequence[Pool]) -> Iterator[str]:
@@ -55,6 +55,8 @@ def _budgets_that_stop_only_karpenter(
         pool.name
         for pool, policy in _with_policies(fleet, shown)
         if any(map(stops_karpenter, pool.disruption.budgets))
+        # Beside a policy that leaves drift alone, such a budget is a lasting choice, and no emergency stop.
+        if policy.manage_budgets or policy.rotate_drifted
         if not (pool.is_frozen(now) or policy.suspend or policy.dry_run or fleet.suspended)
     ]
     if stopped:

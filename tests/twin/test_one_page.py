@@ -24,6 +24,7 @@ from tests.twin.test_repair import (
     WEAK_IMAGE,
     WEBS,
     dead_pods,
+    each_of,
     fail_under_load,
     set_image,
     starts,
@@ -67,6 +68,9 @@ MORNING = DAY + 9 * HOUR
 NO_SOAK = {"repairOutsideWindows": True}
 
 
+UNDER_PDBS = each_of(3, catalogue.web)
+
+
 def first_night(
     *workloads: Arrival,
     load: timedelta = DAY + 2 * HOUR + 5 * MINUTE,
@@ -91,8 +95,10 @@ def first_night(
             id="a newer image",
         ),
         pytest.param(first_night(*SINGLES, drift=NO_SOAK), 4, 0, id="a repair of many nodes"),
-        pytest.param(first_night(*WEBS, drift=NO_SOAK, safety={}), 0, 4, id="under PDBs"),
-        pytest.param(first_night(*WEBS, drift=NO_SOAK), 0, 0, id="under PDBs, with detachPods"),
+        pytest.param(first_night(*UNDER_PDBS, drift=NO_SOAK, safety={}), 0, 4, id="under PDBs"),
+        pytest.param(
+            first_night(*UNDER_PDBS, drift=NO_SOAK), 0, 0, id="under PDBs, with detachPods"
+        ),
     ],
 )
 def test_a_halt_pages_once_and_until_the_pin(
@@ -140,7 +146,7 @@ def test_the_page_stays_while_a_pause_blocks_the_repair() -> None:
 def test_a_page_comes_when_a_pause_interrupts_the_repair() -> None:
     paused = MORNING + 2 * MINUTE
     # Their PDBs keep the dead Pods, so the nodes are rotated, which takes long enough to be interrupted.
-    cluster = first_night(*WEBS, app(pause, paused), drift=NO_SOAK, safety={})
+    cluster = first_night(*UNDER_PDBS, app(pause, paused), drift=NO_SOAK, safety={})
     first, second = pages_of(play(cluster))
     assert resolved_at(first) <= paused
     assert second.alert == WORKLOAD_DOWN

@@ -124,11 +124,12 @@ def test_a_node_whose_last_chance_stops_a_pod_first_wakes_nobody() -> None:
 
 
 @pytest.mark.slow
-def test_an_outage_that_a_return_ends_wakes_nobody_and_such_a_page_would_count() -> None:
+def test_a_return_pages_only_for_its_image_and_a_page_before_the_image_would_count() -> None:
     database = app(catalogue.single, kind="StatefulSet")
     run = play(cluster_of(database, app(incidents.bad_image, DAY, repair=NEVER)))
     assert measure(run)[OUTAGE] > 0
-    assert [page for page in run.pages if page.alert != OWN_ALARM] == []
+    (page,) = (page for page in run.pages if page.alert != OWN_ALARM)
+    assert (page.alert, uncalled_pages(run)) == (RETURNED, [])
     run.pages = [Page(RETURNED, at, POOL) for at in (run.moves[0].end, MONDAY + 20 * HOUR)]
     assert uncalled_pages(run) == run.pages[1:]
 

@@ -61,6 +61,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}registered-since",
         f"{PREFIX}ahead-until",
         f"{PREFIX}move-check",
+        f"{PREFIX}detach-check",
         f"{PREFIX}slow-anywhere",
         RETURNS,
         REPAIR,
