@@ -46,10 +46,11 @@ NOT_RENEWING: dict[str, Policies] = {
     "without rotateDrifted": policies(rotateDrifted=False),
     "fatal finding": policies(ageThreshold="400h"),
     "dry run": policies(dryRun=True),
+    "dry run without rotateDrifted": policies(dryRun=True, rotateDrifted=False),
     "without manageBudgets": (parse_policy(policy(rotateDrifted=True)),),
     "a plain catch-all policy": (parse_policy(policy()),),
 }
-KEEP_RECORD = {"invalid", "conflict", "dry run"}
+KEEP_RECORD = {"invalid", "conflict", "dry run", "dry run without rotateDrifted"}
 
 
 def nodepool(*entries: OwnBudget, **settings: Any) -> Pool:

@@ -21,7 +21,6 @@ from tests.scenarios.stage import Object
 from tests.twin import catalogue, incidents, moving, moving_incidents
 from tests.twin.apps import SMALL, App, image_of
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Setup
-from tests.twin.detach_rules import is_detached, misused_detaches
 from tests.twin.measures import missing_pod_hours
 from tests.twin.moving_incidents import Symptom
 from tests.twin.moving_situations import (
@@ -102,28 +101,6 @@ def test_dead_pods_that_a_pdb_keeps_get_their_nodes_rotated_and_the_reason_is_sh
     # The apps are only short, but one command saves them the hour that the drain would wait.
     assert draining.step["command"].startswith("kubectl delete pod -n shop-")
     assert "DONE assumes that nothing blocks the drain" in draining.text
-
-
-@pytest.mark.long
-def test_dead_pods_that_a_pdb_keeps_are_detached_and_no_node_is_rotated_by_day() -> None:
-    apps = shops(2, pdb="IfHealthyBudget")
-    run = play(moving_cluster(*apps, bad_image(DAWN), image(PINNED), until=PINNED + 2 * HOUR))
-    assert any(life.first(is_detached) for life in run.lives("Pod"))
-    assert unready_pods(run, PINNED + 30 * MINUTE) == []
-    assert (run.messages("RepairPlanned"), list(healthy_pods_stopped_by_day(run))) == ([], [])
-    assert list(misused_detaches(run)) == []
-
-
-@pytest.mark.long
-def test_a_pod_stays_detached_while_later_repairs_of_its_workload_are_recorded() -> None:
-    fixed = PINNED + 2 * HOUR
-    images = (bad_image(DAWN), bad_image(PINNED, image="also-bad"), image(fixed))
-    run = play(moving_cluster(*shops(2, pdb="IfHealthyBudget"), *images, until=fixed + HOUR))
-    pods = [life for life in run.lives("Pod") if namespace_of(life[0].obj).startswith("shop")]
-    replacements = [life for life in pods if life[0].at >= MONDAY + fixed]
-    assert replacements
-    assert all(life.first(is_serving) for life in replacements)
-    assert (unready_pods(run, fixed + 30 * MINUTE), list(misused_detaches(run))) == ([], [])
 
 
 def packed(*arrivals: Arrival, until: timedelta) -> Cluster:

@@ -125,6 +125,32 @@ def test_an_obstacle_is_noticed_beforehand(said: str) -> None:
     assert said in printed.partition("cannot be detached, because")[2]
 
 
+def _with_volume(mode: str) -> tuple[Arrival, Arrival]:
+    def claim(it: App) -> None:
+        spec = {"accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}}
+        it.create("v1", "PersistentVolumeClaim", spec)
+
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "web"}}]
+    return Arrival("web", claim, ZERO), service("web", 2, pdb=BOTH_PODS, volumes=volumes)
+
+
+def test_only_a_volume_for_one_node_is_an_obstacle() -> None:
+    assert "only one node can mount" in status_of_blocked_night(*_with_volume("ReadWriteOnce"))
+    run = night(*_with_volume("ReadWriteMany"), like=DETACHING)
+    assert (remaining_old_nodes(run), fewest_ready(run, "web")) == ([], 2)
+
+
+def test_an_ordinary_service_and_one_pod_for_each_host_are_no_obstacles() -> None:
+    def expose(it: App) -> None:
+        it.create("v1", "Service", {"selector": {"app": it.name}, "ports": [{"port": 80}]})
+
+    term = {"topologyKey": names.HOSTNAME_LABEL, "labelSelector": {"matchLabels": {"app": "web"}}}
+    apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    web = service("web", 2, pdb=BOTH_PODS, affinity=apart)
+    run = night(web, Arrival("web", expose, 10 * MINUTE), like=DETACHING)
+    assert (remaining_old_nodes(run), fewest_ready(run, "web")) == ([], 2)
+
+
 def test_a_quota_with_room_for_one_pod_is_enough() -> None:
     def limit(it: App) -> None:
         it.create("v1", "ResourceQuota", {"hard": {"pods": "3"}})
