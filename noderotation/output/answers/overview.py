@@ -13,6 +13,7 @@ from hooks.rotation.model.policy import Exclusion
 from hooks.rotation.model.selectors import format_selector
 from noderotation.forecast import drift_outlook
 from noderotation.forecast.model.comparison.comparison import downtime_of
+from noderotation.forecast.model.engine.protected_pods import advice_on_protection
 from noderotation.forecast.model.plan.plan import PoolPlan
 from noderotation.forecast.report import Report
 from noderotation.forecast.selection import Question, narrow, select
@@ -257,7 +258,8 @@ def _findings(report: Report) -> Iterator[Block]:
         yield Items("finding", [f"Also ({harm.code}): {harm.message}" for harm in harms], wanted=2)
     if late := next((life for life in report.plan.lives if life.load.missed_window), None):
         missed = f"NodeClaim {late.claim.name} is blocked. {late.load.missed_window}"
-        yield Items("finding", [missed], required=1)
+        remedy = advice_on_protection(late.load, late.load.protected.detachable)
+        yield Items("finding", [f"{missed} {remedy}".rstrip()], required=1)
     yield _unprotected(report)
     if drift := parts.drift_headline(report):
         yield GAP
