@@ -233,8 +233,12 @@ def _uncordon_and_unprotect(rotation: MovingRotation) -> tuple[UnprotectNode]:
     return (UnprotectNode(rotation.claim.node_name, rotation.claim.name),)
 
 
-def _counted_as_ready(namespace: str, name: str, uid: str, _was_ready: object) -> PodToEvict:
-    return PodToEvict(namespace, name, uid, was_ready=True)
+def _any_ready_pod(_write: object, _old_node: str, _uid: str, pod: Any) -> bool:
+    return bool(pod.ready)
+
+
+def _counted_as_ready(*fields: Any) -> PodToEvict:
+    return PodToEvict(*fields)._replace(was_ready=True)
 
 
 def _awaits_replacement(rotation: MovingRotation) -> bool:
@@ -273,7 +277,7 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
     "move: evicted a Pod off another node that has not failed": (
         "a scout is starting",
         1,
-        ((apply, "may_evict", _yes), (move, "PodToEvict", _counted_as_ready)),
+        ((apply, "may_evict", _any_ready_pod), (move, "PodToEvict", _counted_as_ready)),
     ),
     "move: sent a Pod back before the return was persisted": (
         "a scout is late",
