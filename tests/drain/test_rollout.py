@@ -17,6 +17,7 @@ from hooks.drain.rollout import (
     is_complete,
     is_settled,
     resolve_bounds,
+    why_no_surge,
 )
 from noderotation.simulator.cluster.controllers.intorstring import fenceposts
 from tests.drain.things import DEPLOYMENT
@@ -86,6 +87,23 @@ def test_what_keeps_a_successor_from_coming_first(
     changes: dict[str, Any], expected: Obstacle | None
 ) -> None:
     assert find_obstacle(replace(DEPLOYMENT, **changes)) == expected
+
+
+@pytest.mark.parametrize(
+    ("chosen", "paused", "expected"),
+    [
+        (Strategy(), False, ""),
+        (strategy("1%", "100%"), False, ""),
+        (strategy(1, 1), False, ""),
+        (Strategy(), True, "is paused"),
+        (Strategy("Recreate"), False, "has the strategy Recreate"),
+        (strategy(0, 1), False, "has a maxSurge of 0"),
+        (strategy("0%", "25%"), False, "has a maxSurge of 0"),
+    ],
+    ids=str,
+)
+def test_why_a_deployment_runs_no_extra_pod(chosen: Strategy, paused: bool, expected: str) -> None:
+    assert why_no_surge(chosen, 2, paused=paused) == expected
 
 
 def test_there_is_advice_for_each_field() -> None:
