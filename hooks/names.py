@@ -222,7 +222,7 @@ For example, the attempt waited for a canary or for a degraded workload. Its tim
 FAILURE_CAUSE: Final = PREFIX + "failure-cause"
 """Why the new node of an attempt that timed out could not take Pods. It stays until the next attempt."""
 MOVED_IN_VAIN: Final = PREFIX + "moved-in-vain"
-"""``true`` if the failed attempt had moved Pods. Its back-off then lasts until the next window."""
+"""``true`` if the failed attempt had moved Pods, and kept its successor. The next window retries it."""
 
 PRE_PULL: Final = PREFIX + "pre-pull"
 """The progress and the result of the attempt's pre-pull (JSON).

@@ -22,6 +22,7 @@ from hooks.drain.undo import plan_undo
 from hooks.protocol.apps import parse_deployment, parse_replica_set
 from hooks.protocol.core import parse_pod_leniently
 from hooks.rotation.checks.may_move.budgets import deployment_name
+from hooks.rotation.health.versions import is_restarted_since
 from hooks.rotation.model.pods import Pod
 
 
@@ -49,7 +50,7 @@ class Restart:
 
 
 def find_restarts(api: Api, node: str, uids: Collection[str] = ()) -> Iterator[Restart]:
-    """Yield each restart that was requested for a Pod that still runs on the Node, or for one of ``uids``."""
+    """Yield each restart that is to replace a Pod on the Node, or one of ``uids``."""
     deployments: dict[tuple[str, str], list[Pod]] = {}
     for obj in api.list_pods_on(node):
         pod = parse_api_object(parse_pod_leniently, f"a Pod on Node {node}", obj)
@@ -67,9 +68,14 @@ def _restart_of(api: Api, namespace: str, name: str, pods: list[Pod]) -> Restart
     if deployment is None:
         return None
     uid = (deployment["metadata"].get("annotations") or {}).get(names.DRAIN_LAST_POD_UID)
+    if uid is None:
+        return None
+    rolled_for = parse_api_object(parse_deployment, "a Deployment", deployment).rolled_for
     for pod in pods:
-        if pod.uid == uid and (
+        # If the Pod was lost during the restart, its ReplicaSet has created another in its place.
+        stands_in = isinstance(rolled_for, datetime) and not is_restarted_since(pod, rolled_for)
+        if (pod.uid == uid or stands_in) and (
             replica_set := api.get_one(REPLICASETS, pod.controller_name, namespace)
         ):
-            return Restart(deployment, replica_set, pod.uid)
+            return Restart(deployment, replica_set, uid)
     return None

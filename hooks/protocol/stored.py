@@ -16,6 +16,7 @@ from hooks.rotation.model.durations import parse_karpenter_duration, parse_times
 from hooks.rotation.model.lane import NO_WORKLOADS, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
+from hooks.rotation.model.shares import parse_reservation
 from hooks.rotation.model.stored import Stored, stored_fields
 
 Parser = Callable[[str], Any]
@@ -30,7 +31,7 @@ def _count(text: str) -> int | Malformed:
 
 
 def _hashes(text: str) -> frozenset[str]:
-    return frozenset(text.split(",") if text else ()) - {NO_WORKLOADS}
+    return parse_reservation(frozenset(text.split(",") if text else ()) - {NO_WORKLOADS})
 
 
 def _pairs(text: str) -> tuple[tuple[str, str], ...]:

@@ -36,6 +36,7 @@ from hooks.rotation.checks.may_write.guards import (
 from hooks.rotation.checks.may_write.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.may_write.pre_pull import fatal_pull
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
+from hooks.rotation.health.controllers import belongs_to
 from hooks.rotation.health.departures import Departure, find_departures
 from hooks.rotation.health.verdict import Terms
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
@@ -489,6 +490,15 @@ class GovernedRotation(Rotation):
             still_drains=situation.still_drains,
             policies=self.view.obs.policies,
             soon_ahead=self.planning.soon_ahead,
+            left_behind=self._pods_left_behind() if policy.move_first else frozenset(),
+        )
+
+    def _pods_left_behind(self) -> frozenset[str]:
+        return frozenset(
+            pod.key
+            for each in self.departures
+            for pod in self.reader.pods_on(self.claim.node_name)
+            if belongs_to(pod, each.workload)
         )
 
     @lazy

@@ -72,14 +72,34 @@ def test_no_lane_evicts_a_pod_while_one_crashes_on_the_successor_of_another() ->
     assert {e.name for e in evicted} == {e.name for e in evicted if e.revision < crash}
 
 
-@pytest.mark.slow_except("MoveFirst")
+@pytest.fixture
+def short_lists(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Lower the limits of lists, so that 18 Pods are read as 500 would be."""
+    list_pods = ApiReader.active_pods
+
+    def list_few(
+        reader: ApiReader, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
+    ) -> tuple[Pod, ...]:
+        return list_pods(reader, namespace, selector, 12 if most == LIST_LIMIT else most)
+
+    monkeypatch.setattr(ApiReader, "active_pods", list_few)
+    monkeypatch.setattr(controllers, "MAX_COUNTED_PODS", 5)
+
+
+@pytest.mark.slow_except("listed-MoveFirst-lanes", "large-MoveFirst-lanes", "large-Surge-one lane")
+@pytest.mark.parametrize("surge", [HALF, {}], ids=["lanes", "one lane"])
 @pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])
-def test_a_pod_that_breaks_by_itself_during_a_verification_stops_no_rollout(strategy: str) -> None:
+@pytest.mark.parametrize("size", ["listed", "large"])
+def test_a_pod_that_breaks_by_itself_during_a_verification_stops_no_rollout(
+    size: str, strategy: str, surge: Object, request: pytest.FixtureRequest
+) -> None:
+    if size == "large":
+        request.getfixturevalue("short_lists")
     with after_a_good_canary() as night:
         stage = night.stage
         kept = night.old & night.claims
         (first,) = night.claims - kept
-        night.roll_out(HALF, strategy, patience="3m")
+        night.roll_out(surge, strategy, patience="3m")
         stage.wait_until("another node is gone", lambda: bool(kept - night.claims), 900)
         stage.pause(5)
         node = node_of(stage.api.get("NodeClaim", first))
@@ -101,17 +121,15 @@ def test_a_pod_that_breaks_by_itself_during_a_verification_stops_no_rollout(stra
         ),
     ],
 )
-def test_a_deployment_that_is_too_large_to_be_listed_is_as_safe(
-    night: Callable[[], None], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    # With these limits, 18 Pods are read as 500 would be.
-    list_pods = ApiReader.active_pods
-
-    def list_few(
-        reader: ApiReader, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
-    ) -> tuple[Pod, ...]:
-        return list_pods(reader, namespace, selector, 12 if most == LIST_LIMIT else most)
-
-    monkeypatch.setattr(ApiReader, "active_pods", list_few)
-    monkeypatch.setattr(controllers, "MAX_COUNTED_PODS", 5)
+@pytest.mark.usefixtures("short_lists")
+def test_a_deployment_that_is_too_large_to_be_listed_is_as_safe(night: Callable[[], None]) -> None:
     night()
+
+
+@pytest.mark.slow_except("lanes")
+@pytest.mark.parametrize("surge", [test_wide.TWO_THIRDS, {}], ids=["lanes", "one lane"])
+@pytest.mark.usefixtures("short_lists")
+def test_a_pod_of_a_very_large_deployment_that_breaks_during_a_move_stops_no_rollout(
+    surge: Object,
+) -> None:
+    test_wide.test_a_pod_that_breaks_by_itself_during_a_move_does_not_stop_the_rollout(surge)

@@ -9,28 +9,19 @@ import pytest
 from tests.soak.fleet import strategy_of
 from tests.soak.playing import play
 from tests.soak.promises import PROMISES
-from tests.support.known_failures import KnownFailure, assert_no_problems
+from tests.support.known_failures import assert_no_problems
 from tests.support.sizes import sized
 
 pytestmark = pytest.mark.long
 
 FIRST, _, LAST = os.environ.get("NODEROTATION_SEEDS", sized("1-3", soak="1-1000")).partition("-")
-KNOWN_FAILURES = {
-    636: KnownFailure(
-        "Of three Pods that must share a node, two fill a rejected successor, and the third stays Pending.",
-        r"fleet-0-\S+ had no node for inf s: .*Too many pods.*didn't match pod affinity rules",
-    )
-}
+TIED_PODS_AND_A_REJECTED_SUCCESSOR = 636
+SEEDS = list(range(int(FIRST), int(LAST or FIRST) + 1))
+if "NODEROTATION_SEEDS" not in os.environ:
+    SEEDS = sorted({*SEEDS, TIED_PODS_AND_A_REJECTED_SUCCESSOR})
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(seed, marks=KNOWN_FAILURES[seed].xfail if seed in KNOWN_FAILURES else ())
-        for seed in range(int(FIRST), int(LAST or FIRST) + 1)
-    ],
-    ids=lambda seed: f"{seed}-{strategy_of(seed)}",
-)
+@pytest.mark.parametrize("seed", SEEDS, ids=lambda seed: f"{seed}-{strategy_of(seed)}")
 def test_a_world_keeps_the_promises(seed: int, request: pytest.FixtureRequest) -> None:
     world = play(seed)
     assert world.due

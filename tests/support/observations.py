@@ -42,4 +42,5 @@ def surge_deletion(claim: str, uid: str, policy: Policy, now: datetime) -> Delet
         still_drains=None,
         policies=(),
         soon_ahead=frozenset(),
+        left_behind=frozenset(),
     )

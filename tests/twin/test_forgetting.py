@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import datetime
 from functools import partial
-from itertools import zip_longest
 from typing import Any
 
 import pytest
 
 from hooks.sync.nodepool import NodePoolSync
-from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.support.sizes import sized
 from tests.twin.apps import App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, Arrival, Cluster
@@ -21,19 +18,11 @@ from tests.twin.playing import play
 from tests.twin.timeline import Timeline
 
 _SMALL_SAMPLE = [seed for seed in range(1, 13) if not is_large(seed)]
-_LATER_RESYNC = (
-    "A rotation starts at a later resync. The twin delays resyncs, so seconds become minutes."
-)
-_WINDOW_CLOSES = (
-    "A forced move starts minutes late, because the twin delays resyncs. The window then closes"
-    " before the deletion, which ends the drift deadline's last chance, on six nights in a row."
-)
-_KNOWN = {
-    14: KnownFailure(_LATER_RESYNC, r"01-13: .* 4, 56, 51,.* without memory .* 4, 57, 23,"),
-    18: KnownFailure(
-        _WINDOW_CLOSES, r"12-28: .* 4, 56, 24,.* without memory .* 12, 23, 4, 51, 20,"
-    ),
-}
+_LONGEST_DELAY = 10 * MINUTE
+"""The server remembers for a minute why a node is skipped (docs/reference/safety.md#nodes-that-are-skipped).
+
+That can put a start off until the next resync, which the twin delays by up to this time in a window.
+"""
 
 
 @contextmanager
@@ -50,9 +39,8 @@ def _forgetful_server() -> Iterator[None]:
         yield
 
 
-def _drains(run: Timeline) -> list[tuple[str, datetime, bool, bool]]:
-    # The simulated Metacontroller adds a microsecond to each of its waits.
-    return [(e.node, e.at.replace(microsecond=0), e.rotated, e.expired) for e in run.drains]
+def _outcomes(run: Timeline) -> dict[str, tuple[bool, bool]]:
+    return {drain.node: (drain.rotated, drain.expired) for drain in run.drains}
 
 
 def _same_without_memory(cluster: Cluster) -> Timeline:
@@ -60,20 +48,14 @@ def _same_without_memory(cluster: Cluster) -> Timeline:
     with _forgetful_server():
         forgetful = play(cluster)
     assert usual.drains
-    for ours, other in zip_longest(_drains(usual), _drains(forgetful)):
-        if ours != other:
-            assert_no_problems([f"{(ours or other)[1]:%m-%d}: {ours}, but without memory {other}"])
+    assert _outcomes(usual) == _outcomes(forgetful)
+    times = {drain.node: drain.at for drain in forgetful.drains}
+    assert [str(e) for e in usual.drains if abs(e.at - times[e.node]) > _LONGEST_DELAY] == []
     return usual
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(seed, marks=[_KNOWN[seed].xfail] if seed in _KNOWN else [])
-        for seed in sized(_SMALL_SAMPLE, soak=list(range(1, 101)))
-    ],
-)
+@pytest.mark.parametrize("seed", sized(_SMALL_SAMPLE, soak=list(range(1, 101))))
 def test_a_server_that_forgets_everything_has_the_same_drains_and_expiries(seed: int) -> None:
     _same_without_memory(draw_still_cluster(seed))
 

@@ -22,6 +22,7 @@ ROLLOUT_HASH_LABEL: Final = "rollouts-pod-template-hash"
 """The label by which an Argo Rollout tells its ReplicaSets apart."""
 _VERSION_LABELS: Final = (ROLLOUT_HASH_LABEL, names.POD_TEMPLATE_HASH_LABEL, REVISION_HASH_LABEL)
 APP_LABELS: Final = (names.APP_NAME_LABEL, names.APP_INSTANCE_LABEL)
+_OWN_APPS: Final = frozenset({*names.METACONTROLLER_APP_NAMES, "noderotation"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +132,12 @@ def is_restarted(reader: Reader, workload: Workload, pods: Iterable[Pod]) -> boo
     """Return whether the graceful drain is replacing one of the workload's ``pods`` with a rollout."""
     deployment = reader.controller(*workload.identity) if workload.kind == "Deployment" else None
     return deployment is not None and any(pod.uid == deployment.replaced_pod for pod in pods)
+
+
+def runs_rotations(pod: Pod) -> bool:
+    """Return whether the Pod belongs to Metacontroller or to noderotation."""
+    workload = workload_of(pod)
+    return workload is not None and pod.labels.get(names.APP_NAME_LABEL, workload.name) in _OWN_APPS
 
 
 def ready_pods_to_move(pods: Iterable[Pod]) -> list[Pod]:

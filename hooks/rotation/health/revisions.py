@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.health.controllers import ready_pods_to_move
+from hooks.rotation.health.controllers import ready_pods_to_move, runs_rotations
 from hooks.rotation.health.soak import soak_end
 from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.durations import NEVER
@@ -50,10 +50,12 @@ def proven_at(
     now: datetime,
     *,
     first: str = "",
+    counts_own_pods: bool = True,
 ) -> datetime | None:
     """Return when the revision was or will be proven, or None if none of its nodes has a healthy Pod.
 
     The NodeClaim named ``first`` is examined first. Name one whose Pods the sync has read already.
+    Without ``counts_own_pods``, the Pods of Metacontroller and noderotation prove nothing.
     """
     nodes = sorted(
         (c for c in claims if c.revision == revision and c.ready and not (c.deleting or c.drifted)),
@@ -64,6 +66,8 @@ def proven_at(
         node = reader.node(claim.node_name)
         pods = reader.pods_on(claim.node_name) if node is not None and node.ready else ()
         for pod in ready_pods_to_move(pods):
+            if not counts_own_pods and runs_rotations(pod):
+                continue
             verdict = judge(pod, now, Terms(safety.recovery_timeout))
             if (at := _soak_end_on(claim, verdict, safety.canary_soak)) < NEVER:
                 earliest = min(at, earliest or at)

@@ -15,6 +15,9 @@ from types import MappingProxyType
 from typing import Final, NamedTuple
 
 _ENTRY: Final = re.compile(r"([0-9a-f]+):([1-9][0-9]{0,8})/([1-9][0-9]{0,8})")
+_HASH: Final = re.compile(r"[0-9a-f]{8}")
+EVERYTHING: Final = "*"
+"""The entry that is added to a reservation with an invalid entry, which could stand for any workload."""
 
 
 class Share(NamedTuple):
@@ -35,6 +38,12 @@ def with_shares(hashes: Iterable[str], shares: Mapping[str, Share]) -> frozenset
     """Return the workloads to reserve. Those without a share that leaves room are reserved as a whole."""
     entries = (f"{key}:{pods}/{limit}" for key, (pods, limit) in shares.items() if pods < limit)
     return frozenset((*hashes, *entries))
+
+
+def parse_reservation(entries: frozenset[str]) -> frozenset[str]:
+    """Return the stored entries, with :data:`EVERYTHING` if one of them is invalid."""
+    is_valid = all(_HASH.fullmatch(each) or _ENTRY.fullmatch(each) for each in entries)
+    return entries if is_valid else entries | {EVERYTHING}
 
 
 # A search compares each of a NodePool's nodes with each lane.

@@ -152,6 +152,8 @@ class DeleteRotatedClaim:
     policies: tuple[Policy | InvalidPolicy, ...]
     # The names of the NodeClaims that are about to be rotated early, and so cannot be the successor.
     soon_ahead: frozenset[str]
+    # Before a move, the old node's Pods whose workloads have lost other Pods there, as `namespace/name`.
+    left_behind: frozenset[str]
 
 
 @dataclass(frozen=True, slots=True)

@@ -88,11 +88,14 @@ def _is_on_another_drifted_node(reader: Reader, verdict: Verdict, move: MoveStat
 
 
 def _outcome_of_abort(workload: Progress, move: MoveState, now: datetime) -> Progress:
-    # An abort does not wait for a failing Pod to recover, so the failure is no evidence.
-    failing = next((each for each in workload.returnable if each.is_failing), None)
-    if failing is not None and workload.outstanding and move.stop_reason == Reason.ABORTED:
-        cause = Cause.UNKNOWN if failing.cause is Cause.REVISION else failing.cause
-        return _failed(workload, failing.sign, cause, now)
+    if move.stop_reason != Reason.ABORTED or not workload.outstanding:
+        return workload
+    for verdict in workload.returnable:
+        # A user who aborts while a workload is down wants it back, even if its Pod may only be slow.
+        if verdict.is_failing or not workload.ready:
+            # The Pod has not had its time, so its failure is no evidence.
+            cause = Cause.UNKNOWN if verdict.cause is Cause.REVISION else verdict.cause
+            return _failed(workload, verdict.sign, cause, now)
     return workload
 
 

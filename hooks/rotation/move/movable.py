@@ -9,8 +9,7 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks import names
-from hooks.rotation.health.controllers import workload_of
+from hooks.rotation.health.controllers import runs_rotations
 from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.eviction import do_not_disrupt_blocker, refuses_eviction
 from hooks.rotation.model.nodes import Taint
@@ -19,13 +18,6 @@ from hooks.rotation.successor.pod_requests import pod_skip_reason
 from hooks.rotation.successor.taints import first_untolerated_taint
 
 _CORDON: Final = (Taint("node.kubernetes.io/unschedulable", "NoSchedule"),)
-_OWN_APPS: Final = frozenset({*names.METACONTROLLER_APP_NAMES, "noderotation"})
-
-
-def runs_rotations(pod: Pod) -> bool:
-    """Return whether the Pod belongs to Metacontroller or to noderotation."""
-    workload = workload_of(pod)
-    return workload is not None and pod.labels.get(names.APP_NAME_LABEL, workload.name) in _OWN_APPS
 
 
 def may_be_evicted(pod: Pod, now: datetime) -> bool:

@@ -19,7 +19,7 @@ from hooks.rotation.model.quantity import Resources, parse_quantity
 from hooks.rotation.model.reader import Reader, budgets_of
 from hooks.rotation.model.verdicts import Sign
 from hooks.rotation.move.progress import Progress
-from hooks.rotation.successor.pod_requests import effective_requests
+from hooks.rotation.successor.pod_requests import effective_requests, quota_usage
 
 _QUOTA_REFUSAL: Final = re.compile(
     r"exceeded quota: [^,]+, requested: (?P<requested>\S+), used: (?P<used>\S+), limited: (?P<limit>\S+)"
@@ -44,6 +44,10 @@ def is_refused_by_quota(
     controller = reader.controller(*workload.record.workload.identity)
     if controller is None or not has_room_without(pod, controller.problem):
         return False
+    # Kubernetes names only one quota in a refusal. Another one may be exceeded even without a second Pod.
+    for quota in reader.quotas(pod.namespace):
+        if any(quota.left.get(name, 0) < 0 for name in quota_usage(pod)):
+            return False
     # Only a second Pod could open such a PDB, so its restart must stay unless Karpenter may force the Pod.
     return may_force or not _is_kept_by_pdb(reader, pod)
 

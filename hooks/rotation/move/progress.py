@@ -27,6 +27,7 @@ from hooks.rotation.move.terms import (
     judge_replacement,
     seconds,
     with_restarted_version,
+    without_superseded_pods,
 )
 from hooks.rotation.state.sharing import successors_in_use
 
@@ -236,6 +237,7 @@ def _read_workload(
     new = [pod for pod in pods if pod.is_newer(move.started) and pod.node_name != old_node]
     others = [pod for pod in pods if not pod.is_newer(move.started) or pod.node_name == old_node]
     record = with_restarted_version(record, new, move.started)
+    new = without_superseded_pods(record, new, move.started)
     if seconds(record.grace) > timeout:
         record = _with_time_to_stop(reader, record, old_node, now)
     replacements = [judge_replacement(pod, move, record, timeout, now) for pod in new]

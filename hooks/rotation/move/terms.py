@@ -10,7 +10,7 @@ from typing import Final
 from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.health.versions import is_restarted_since, version_hash
 from hooks.rotation.model.durations import ALWAYS, NEVER
-from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.moves import MoveState, MovingWorkload, Stake
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.verdicts import Sign, Verdict
@@ -91,6 +91,18 @@ def with_restarted_version(
     if is_restarted_since(first, started):
         versions += (version_hash(first),)
     return replace(record, versions=versions, has_other_template=True)
+
+
+def without_superseded_pods(record: MovingWorkload, new: list[Pod], started: datetime) -> list[Pod]:
+    """Return the new Pods without an unready one that the graceful drain's restart will remove anyway.
+
+    If the only Pod is lost during its restart, both ReplicaSets create a Pod. Sent back together, the two
+    would take the room of another workload on the old node.
+    """
+    restarted = [pod for pod in new if is_restarted_since(pod, started)]
+    if record.stake is not Stake.ONE_RESTART or not restarted:
+        return new
+    return [pod for pod in new if pod.ready or pod in restarted]
 
 
 def can_going_back_help(verdict: Verdict, record: MovingWorkload) -> bool:

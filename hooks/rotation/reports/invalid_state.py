@@ -17,6 +17,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.shares import EVERYTHING
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import event_about, event_name
 
@@ -75,6 +76,10 @@ def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
         if isinstance(value, Malformed):
             yield key, value.text
     yield from pool.invalid_records
+    for lane in lanes:
+        if EVERYTHING in lane.workloads:
+            text = ",".join(sorted(lane.workloads - {EVERYTHING}))
+            yield lane_key(lane.number, names.WORKLOADS), text
 
 
 def _invalid_claim_annotations(claim: Claim) -> Iterator[tuple[str, str]]:

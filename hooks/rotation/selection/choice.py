@@ -12,13 +12,12 @@ from typing import Final, NamedTuple, TypeAlias
 
 from hooks.rotation.checks.may_start.candidate import Candidate
 from hooks.rotation.checks.may_start.retries import has_failed_before
-from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move
+from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move, runs_rotations
 from hooks.rotation.health.drift import is_newer_than_drift
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.move.movable import runs_rotations
 from hooks.rotation.selection.search import CapacityBlocker, Ignore, Selection
 
 SearchFunction: TypeAlias = Callable[[Ignore], Selection]
@@ -124,7 +123,8 @@ def _stakes_of(candidate: Candidate) -> _Stakes | None:
     if record is None or not record.canary:
         return None
     pods = ready_pods_to_move(candidate.reader.pods_on(candidate.claim.node_name))
-    stops_rotations = False
+    # These Pods cannot go back, and alone they show nothing about the users' workloads.
+    stops_rotations = all(map(runs_rotations, pods))
     workloads_down = 0
     for workload in record.workloads:
         here = [pod for pod in pods if belongs_to(pod, workload)]

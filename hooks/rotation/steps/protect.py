@@ -20,6 +20,7 @@ from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.writes import ProtectNode, UnprotectNode, Write
+from hooks.rotation.move.ties import tied_pods
 from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.lanes import belongs_to_other_rotation
 from hooks.rotation.state.node_marks import marked_for, protect_change
@@ -138,7 +139,9 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
     ):
         return None
     # The scheduler ignores health conditions, and would move the evicted Pods to the Node's free capacity.
-    cordon = cause is AvoidReason.UNHEALTHY
+    # It would also put the first of several tied Pods there, and leave the others without a node.
+    pods = rotation.reader.pods_on(claim.node_name)
+    cordon = cause is AvoidReason.UNHEALTHY or bool(tied_pods(rotation.reader, pods))
     return ProtectNode(host.name, claim.name, cordon=cordon, avoid=cause.value)
 
 

@@ -66,7 +66,7 @@ _CANCELLATIONS: Final = {
         " MoveNotPermitted Event"
     ),
     Reason.REPEATED_RETURNS: (
-        "The rotation was rolled back, because other moves went back. See their MoveReturned Events"
+        "The rotation was rolled back, because earlier moves went back. See their MoveReturned Events"
     ),
     Reason.WAITING_AFTER_RETURN: (
         "The rotation was rolled back, because earlier moves have failed on such a node, or with one of"
@@ -251,7 +251,8 @@ def fail_attempt(
     }
     if not _failed_for_capacity(rotation):
         changes[names.OTHER_FAILURES] = str(min(claim.other_failures + 1, retry_count))
-    if claim.has_moved_pods:
+    # An interruption says nothing about the next attempt, and the next window may be too late for maxAge.
+    if claim.has_moved_pods and reason is not Reason.HOST_LEAVING:
         changes[names.MOVED_IN_VAIN] = names.TRUE
     failed_pull = rotation.failed_pull
     if failed_pull is not None:

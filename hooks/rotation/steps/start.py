@@ -150,8 +150,8 @@ def _record_circumstances(view: View, candidate: Candidate, selection: Selection
     changes |= record_shortages(candidate)
     if candidate.to_verify is not None:
         changes[names.MOVING] = to_annotation(candidate.to_verify)
-    # The delete guard can work out a node's own last chance, but not one that the queue causes.
-    if selection.last_chance:
+    # Only a last chance lets a rotation start despite a hazard. It must outlast the window, so it is stored.
+    if selection.last_chance or candidate.hazards():
         changes[names.LAST_CHANCE] = candidate.claim.name
     if primaries_on(candidate.reader, candidate.claim.node_name):
         changes[names.HAS_PRIMARY] = names.TRUE

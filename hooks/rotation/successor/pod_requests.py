@@ -193,3 +193,14 @@ def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
         (is_node_pinned(pod), PodSkipReason.NODE_PINNED),
     )
     return next((reason for applies, reason in reasons if applies), None)
+
+
+def quota_usage(pod: Pod) -> Resources:
+    """Return what the Pod uses, under each name that a ResourceQuota can give it."""
+    requests = effective_requests(pod)
+    running = (*pod.containers, *(each for each in pod.init_containers if each.restartable))
+    limits = {**sum_resources(each.limits for each in running), **pod.pod_limits}
+    usage = {"pods": Fraction(1), "count/pods": Fraction(1), **requests}
+    usage |= {f"requests.{name}": amount for name, amount in requests.items()}
+    usage |= {f"limits.{name}": amount for name, amount in limits.items()}
+    return usage

@@ -7,6 +7,7 @@ makes the NodePool's nodes due.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 
@@ -54,6 +55,13 @@ def _is_newer(claim: Claim, probe: DriftProbe) -> bool:
     return claim.created > probe.started
 
 
+def _had_an_earlier_template(old: Claim, newer: Sequence[Claim], probe: DriftProbe) -> bool:
+    """Return whether an edit of the template explains the drift, and a new node shows that it has ended."""
+    if old.revision.nodepool_hash == probe.template:
+        return False
+    return any(c.registered and c.revision.nodepool_hash == probe.template for c in newer)
+
+
 def _advance(view: View, probe: DriftProbe) -> DriftProbe | None:
     """Return the probe with what this sync has learned, or None if the record is no longer needed."""
     newer = [claim for claim in view.obs.claims if _is_newer(claim, probe)]
@@ -62,6 +70,8 @@ def _advance(view: View, probe: DriftProbe) -> DriftProbe | None:
         fixed = any(c.ready and not c.drifted and view.now - c.created > EARLY_DRIFT for c in newer)
         return None if fixed else probe
     old = view.claim_named(probe.claim)
+    if old is not None and _had_an_earlier_template(old, newer, probe):
+        return None
     if old is not None and not old.deleting:
         # A pin has taken the drift back. The nodes that it makes Drifted can be of any age.
         if not old.drifted:

@@ -18,6 +18,7 @@ from tests.rotation.move.nights import (
     agent,
     at_the_end,
     events,
+    hosts,
     leftovers,
     night,
     old_nodes,
@@ -27,6 +28,7 @@ from tests.rotation.move.nights import (
     service,
     with_features,
 )
+from tests.rotation.move.test_hard_returns import REGISTRY_DOWN
 from tests.twin.apps import App
 from tests.twin.clusters import HOUR, MINUTE, Arrival
 from tests.twin.measures import outages
@@ -58,6 +60,39 @@ def test_a_pod_that_left_before_the_move_goes_back(kind: str, graceful_drain: bo
         assert node_of(serving) in old_nodes(run)
         assert seconds_down(run, app) < 22 * 60
     assert launches(run) <= 8
+
+
+LARGE_DATABASE = service("db", kind="StatefulSet", cpu="1200m")
+CROWDS = {
+    "small": (service("a"), service("b"), service("db", kind="StatefulSet")),
+    "no room for second Pods": (
+        service("a", cpu="1200m"),
+        service("b", cpu="1200m"),
+        LARGE_DATABASE,
+    ),
+    "replicas": (service("web", 2, cpu="600m"), service("a", cpu="1200m"), LARGE_DATABASE),
+    "a closed PDB": (service("web", 3, pdb={"maxUnavailable": 1}), LARGE_DATABASE),
+}
+
+
+@pytest.mark.parametrize("apps", CROWDS.values(), ids=CROWDS)
+@pytest.mark.parametrize("fault", [REGISTRY_DOWN, BAD_IMAGE], ids=["registry", "image"])
+def test_all_pods_go_back_to_a_node_that_the_descheduler_has_emptied(
+    apps: tuple[Arrival, ...], fault: Arrival
+) -> None:
+    run = night(*apps, fault, BEFORE_THE_SUCCESSOR)
+    assert len(events(run, "MoveReturned")) == 1
+    for app in apps:
+        assert hosts(run, app.name) == old_nodes(run)
+        assert seconds_down(run, app.name) < 22 * 60
+    assert leftovers(run) == []
+
+
+def test_a_surge_drains_no_node_whose_first_pods_cannot_pull_their_images() -> None:
+    surge = with_features(strategy="Surge")
+    run = night(*CROWDS["small"], REGISTRY_DOWN, BEFORE_THE_SUCCESSOR, like=surge)
+    assert events(run, "RotationPostponed")
+    assert not any(drain.rotated for drain in run.drains)
 
 
 @pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])

@@ -49,7 +49,7 @@ from tests.scenarios.stage import Object
 from tests.twin.apps import SMALL, App, annotated, image_of
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
 from tests.twin.playing import play
-from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, is_serving, node_of
+from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, is_serving, node_of, time_of
 
 pytestmark = pytest.mark.long
 
@@ -237,6 +237,31 @@ def test_a_pod_of_an_interrupted_successor_returns_at_once_if_there_is_no_capaci
     assert 0 < seconds_down(run) < 90
 
 
+def test_a_move_whose_successor_is_interrupted_is_repeated_in_the_same_window() -> None:
+    def interrupt(it: App) -> None:
+        newest = max(it.api.find("NodeClaim"), key=time_of)
+        it.api.delete("NodeClaim", name_of(newest))
+
+    slow = service("slow", 4, cpu="900m", annotations={READY_AFTER: "3m"})
+    # The interrupted Pod finds room on this node, and so does not return to the old one.
+    neighbour = service("neighbour", cpu="2800m", after=35 * MINUTE)
+    run = night(slow, neighbour, at(HOUR + 3 * MINUTE, interrupt), until=3 * HOUR)
+    assert len(events(run, "RotationFailed")) == 1
+    assert (len(events(run, "RotationCompleted")), seconds_down(run)) == (1, 0)
+
+
+def test_an_abort_sends_a_database_back_at_once_that_is_only_starting() -> None:
+    run = night(DATABASE, BAD_IMAGE, at(HOUR + 4 * MINUTE, abort))
+    assert hosts(run, "db") == old_nodes(run)
+    assert seconds_down(run) < 4 * 60
+
+
+def test_an_abort_lets_a_replica_start_while_another_one_serves() -> None:
+    slow = service("slow", 2, annotations={READY_AFTER: "10m"})
+    run = night(slow, NEW_IMAGE, at(HOUR + 4 * MINUTE, abort), until=HOUR + 20 * MINUTE)
+    assert (len(evictions(run)), events(run, "MoveReturned")) == (1, [])
+
+
 # --- The past of a Pod. ---
 
 
@@ -346,3 +371,23 @@ def test_a_broken_release_in_mid_move_causes_no_return_and_no_halt(
     assert (events(run, "MoveReturned"), events(run, "RotationHalted")) == ([], [])
     assert not any(node["spec"].get("unschedulable") for node in at_the_end(run, "Node"))
     assert kind == "StatefulSet" or seconds_down(run) == 0
+
+
+def test_a_release_that_hides_a_bad_image_does_not_cost_the_old_node() -> None:
+    new_release = release("app", "Deployment", "1s", HOUR + 2 * MINUTE)
+    run = night(service("app"), BAD_IMAGE, new_release, like=CONSOLIDATING, until=8 * HOUR)
+    (old,) = remaining_old_nodes(run)
+    assert annotations_of(old)[DO_NOT_DISRUPT] == "true"
+    assert (seconds_down(run), hosts(run, "app")) == (0, old_nodes(run))
+
+
+def test_the_node_that_was_kept_for_a_broken_release_is_rotated_after_the_fix() -> None:
+    broken = release("app", "Deployment", "never", HOUR + 2 * MINUTE)
+    fixed = release("app", "Deployment", "1s", 10 * HOUR)
+    app = service("app", annotations={READY_AFTER: "2m"})
+    run = night(app, NEW_IMAGE, broken, fixed, until=DAY + 2 * HOUR)
+    for hour, is_kept in ((9, True), (12, False)):
+        nodes = run.before("Node", MONDAY + hour * HOUR)
+        (old,) = (node for node in nodes if name_of(node) in old_nodes(run))
+        assert (DO_NOT_DISRUPT in annotations_of(old)) is is_kept
+    assert (remaining_old_nodes(run), seconds_down(run)) == ([], 0)

@@ -16,6 +16,7 @@ from tests.rotation.move.nights import (
     NEW_IMAGE,
     OPENS,
     ZERO,
+    agent,
     events,
     evictions,
     hosts,
@@ -143,3 +144,24 @@ def test_the_quota_must_have_room_for_the_new_pod(amounts: str, *, has_room: boo
     pod = Pod("only", containers=(Container(requests={"cpu": Fraction(1)}),))
     refusal = f'pods "only-x" is forbidden: exceeded quota: team, {amounts}'
     assert has_room_without(pod, refusal) is has_room
+
+
+def test_a_move_that_the_drift_deadline_forces_ends_with_a_drain_even_after_the_window() -> None:
+    like = with_features(rotateDrifted=True, drift={"deadline": "28h"})
+    # The deadline passes ten minutes before the second window closes.
+    image = NEW_IMAGE._replace(after=50 * MINUTE)
+    closed = service("db", kind="StatefulSet", pdb={"maxUnavailable": 0})
+    slow_successor = agent("15s", later="13m")
+    run = night(closed, slow_successor, image, like=like, until=2 * DAY + 6 * HOUR)
+    (drain,) = run.drains
+    assert drain.at > OPENS + DAY + 4 * HOUR
+    assert len(events(run, "RotationStarted")) == 1
+    assert "db-0" in run.messages("LastChance")[0]
+
+
+def test_a_pod_stays_if_a_second_quota_would_refuse_its_replacement() -> None:
+    def add_quota(it: App) -> None:
+        it.create("v1", "ResourceQuota", {"hard": {"requests.cpu": "100m"}}, name="too-little")
+
+    run = night(QUOTA, Arrival("quota", add_quota, 20 * MINUTE))
+    assert (seconds_down(run), evictions(run), run.messages("PodStopsFirst")) == (0, [], [])

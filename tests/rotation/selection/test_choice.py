@@ -65,6 +65,11 @@ def test_losing_metacontroller_is_worse_than_losing_two_other_workloads() -> Non
     assert canary([METACONTROLLER, *SINGLES]) == "b"
 
 
+def test_a_node_that_runs_only_the_controllers_own_pods_is_no_canary() -> None:
+    own = [pod("web-0", "a", labels={"app": "web", names.APP_NAME_LABEL: "noderotation"})]
+    assert canary([*own, pod("web-1", "elsewhere"), *SINGLES]) == "b"
+
+
 def test_the_queue_decides_between_equal_nodes() -> None:
     assert canary([pod("one-0", "a"), pod("two-0", "b")]) == "a"
 

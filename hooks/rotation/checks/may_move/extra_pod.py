@@ -3,37 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from fractions import Fraction
 
 from hooks import names
 from hooks.rotation.model.pods import Pod, PodTerm
-from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.selectors import Requirement, Selector, matches
 from hooks.rotation.successor.node_fit import term_matches_pod
-from hooks.rotation.successor.pod_requests import effective_requests, sum_resources
+from hooks.rotation.successor.pod_requests import quota_usage, sum_resources
 
 
 def exceeded_quota(reader: Reader, pods: Sequence[Pod]) -> str:
     """Return a clause that names a ResourceQuota that would refuse a copy of each of the Pods, or ""."""
-    usage = sum_resources(map(_quota_usage, pods))
+    usage = sum_resources(map(quota_usage, pods))
     wanted = f"{len(pods)} extra Pods, one for each Deployment" if pods[1:] else "an extra Pod"
     for quota in reader.quotas(pods[0].namespace):
         for name, left in quota.left.items():
             if name in usage and usage[name] > left:
                 return f"ResourceQuota {quota.name} has too little of {name} left for {wanted}"
     return ""
-
-
-def _quota_usage(pod: Pod) -> Resources:
-    """Return what the Pod uses, under each name that a ResourceQuota can give it."""
-    requests = effective_requests(pod)
-    running = (*pod.containers, *(each for each in pod.init_containers if each.restartable))
-    limits = {**sum_resources(each.limits for each in running), **pod.pod_limits}
-    usage = {"pods": Fraction(1), "count/pods": Fraction(1), **requests}
-    usage |= {f"requests.{name}": amount for name, amount in requests.items()}
-    usage |= {f"limits.{name}": amount for name, amount in limits.items()}
-    return usage
 
 
 def full_topology(reader: Reader, pod: Pod) -> str:

@@ -49,7 +49,15 @@ def plan_verification(
     awaited = ready_before_other_drains(reader, policy, claim.name)
     workloads = tuple(each.awaiting(awaited.get(each.identity, 0)) for each in workloads)
     revision = expected_revision(obs) if successor is None else successor.revision
-    proven = proven_at(reader, obs.all_claims, revision, policy.safety, obs.now, first=claim.name)
+    proven = proven_at(
+        reader,
+        obs.all_claims,
+        revision,
+        policy.safety,
+        obs.now,
+        first=claim.name,
+        counts_own_pods=False,
+    )
     unproven = proven is None or proven > obs.now
     # After a workload has not recovered, nodes are drained one at a time until a rotation succeeds.
     canary = policy.safety.enforce and (unproven or obs.pool.is_under_suspicion)

@@ -109,21 +109,18 @@ def _is_broken(view: View, safety: Safety, record: VerificationRecord, workload:
     recently = view.now - safety.recovery_timeout / 2
     if is_progressing(view.reader, record, workload, recently):
         return False
-    # Other lanes keep a shared workload short of Pods for so long that one may well fail by itself.
-    # A finished rotation no longer records which workloads it shared, so the policy decides.
-    policy = view.governance.policy
-    if policy is not None and policy.unavailable_percent:
-        return not _lacks_only_unmoved_pods(view, safety, record, workload, recently)
-    return True
+    # A Pod that the rotation has not moved can fail by itself in the meantime.
+    return not _lacks_only_unmoved_pods(view, safety, record, workload, recently)
 
 
 def _lacks_only_unmoved_pods(
     view: View, safety: Safety, record: VerificationRecord, workload: Workload, recently: datetime
 ) -> bool:
     """Return whether a stateless workload has all its Pods, and the new ones are healthy or just starting."""
-    pods = pods_after_drain(view.reader, record, workload)
-    if len(pods) < read_health(view.reader, workload).size:
+    health = read_health(view.reader, workload)
+    if health.ready + health.unready < health.size:
         return False
+    pods = pods_after_drain(view.reader, record, workload)
     # The member of a quorum can fail because another one has moved.
     if any(pod.controller_kind != "ReplicaSet" or any(group_labels(pod)) for pod in pods):
         return False

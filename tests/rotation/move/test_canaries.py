@@ -1,0 +1,46 @@
+"""What a rotation shows about a new revision, and what only looks like evidence."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from tests.rotation.move.nights import (
+    NEW_IMAGE,
+    at,
+    at_the_end,
+    events,
+    night,
+    on_own_nodes,
+    service,
+    with_features,
+)
+from tests.twin.apps import App
+from tests.twin.clusters import DAY, HOUR, MINUTE, POOL
+from tests.twin.playing import play
+from tests.twin.timeline import time_of
+
+pytestmark = pytest.mark.long
+
+
+def test_the_controllers_own_pods_do_not_prove_a_new_image() -> None:
+    # The Pod keeps a node of the new image busy long before the window.
+    own = service("noderotation", cpu="2500m", after=35 * MINUTE)
+    run = night(*on_own_nodes(1), NEW_IMAGE, own)
+    (drain,) = run.drains
+    (moved,) = at_the_end(run, "Pod", "app-0")
+    assert drain.at - time_of(moved) >= 5 * MINUTE
+
+
+def test_an_edit_of_the_template_that_an_image_follows_is_no_drift_loop() -> None:
+    def add_reserve(it: App) -> None:
+        it.api.patch("NodePool", POOL, {"spec": {"template": {"spec": {"expireAfter": "1000h"}}}})
+
+    image = NEW_IMAGE._replace(after=HOUR + 8 * MINUTE)
+    arrivals = (*on_own_nodes(2), at(5 * MINUTE, add_reserve), image)
+    run = play(
+        replace(with_features(rotateDrifted=True), arrivals=arrivals, duration=DAY + 3 * HOUR)
+    )
+    assert events(run, "DriftLoop") == []
+    assert {each["status"]["imageID"] for each in at_the_end(run, "NodeClaim")} == {"new-image"}

@@ -1,0 +1,34 @@
+"""A lane whose list of workloads cannot be parsed may be disrupting any workload."""
+
+from __future__ import annotations
+
+import pytest
+
+from hooks import names
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from tests.rotation.move.nights import (
+    annotate_pool,
+    at,
+    events,
+    fewest_ready,
+    night,
+    remaining_old_nodes,
+    service,
+    with_features,
+)
+from tests.twin.clusters import HOUR, MINUTE
+
+pytestmark = pytest.mark.long
+
+
+@pytest.mark.parametrize("garbage", ["garbage", "0123abcd,{]", "0123abc", "0123abcd:0/x", ","])
+@pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])
+def test_no_second_lane_starts_on_the_same_statefulset(strategy: str, garbage: str) -> None:
+    members = service("db", 3, kind="StatefulSet", cpu="2500m", annotations={READY_AFTER: "5m"})
+    damage = at(HOUR + MINUTE / 2, annotate_pool, key=names.WORKLOADS, value=garbage)
+    like = with_features(strategy=strategy, surge={"parallelism": 3})
+    run = night(members, damage, like=like, until=3 * HOUR)
+    first, second, _ = events(run, "RotationStarted")
+    assert second - first > 5 * MINUTE
+    assert (fewest_ready(run, "db"), remaining_old_nodes(run)) == (2, [])
+    assert names.WORKLOADS in run.messages("MalformedState")[0]
