@@ -10,6 +10,7 @@ from math import inf
 from noderotation.simulator.cluster.objects import uid_of
 from noderotation.simulator.cluster.scheduling.snapshot import node_name_of
 from noderotation.simulator.verdict.checks import complaints
+from noderotation.simulator.verdict.convergence import attempts_write_little
 from noderotation.simulator.verdict.history import Change, Object
 from noderotation.simulator.verdict.lifecycle import (
     marks_go_with_the_anchor,
@@ -125,9 +126,13 @@ def what_can_go_goes(world: Played) -> Iterator[str]:
 
 
 def nothing_stays_behind(world: Played) -> Iterator[str]:
-    """Marks and placeholders go when they should."""
+    """Marks and placeholders go when they should, and no attempt keeps writing."""
     for pool in world.pools:
-        checks = (marks_go_with_the_anchor, placeholder_leaves_with_the_delete)
+        checks = (
+            marks_go_with_the_anchor,
+            placeholder_leaves_with_the_delete,
+            attempts_write_little,
+        )
         yield from complaints(world.changes, pool, checks)
 
 

@@ -14,7 +14,7 @@ from noderotation.simulator.verdict.budgets import budgets_kept, budgets_there
 from noderotation.simulator.verdict.calls import calls_answered
 from noderotation.simulator.verdict.capacity import room_held
 from noderotation.simulator.verdict.case import Case, Check, OperatorMark
-from noderotation.simulator.verdict.convergence import comes_to_rest
+from noderotation.simulator.verdict.convergence import attempts_write_little, comes_to_rest
 from noderotation.simulator.verdict.deadlines import before_the_deadline
 from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.lifecycle import (
@@ -64,6 +64,7 @@ ALWAYS: tuple[Check, ...] = (
     moved_with_care,
     replaced_before_the_delete,
     kept_after_a_return,
+    attempts_write_little,
 )
 """What holds at every moment, so also for a history that isn't complete."""
 AT_THE_END: tuple[Check, ...] = (all_replaced, nothing_left)

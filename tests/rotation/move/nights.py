@@ -21,6 +21,8 @@ from noderotation.simulator.cluster.objects import (
     name_of,
     namespace_of,
 )
+from noderotation.simulator.verdict.convergence import excessive_writes
+from noderotation.simulator.verdict.history import Change
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 from tests.twin import incidents
@@ -44,7 +46,13 @@ def night(
     stage: Callable[[Cluster], TwinStage] = TwinStage,
 ) -> Timeline:
     due = at(30 * MINUTE, annotate_pool, key=names.DUE_BEFORE, value=stamp(MONDAY + 30 * MINUTE))
-    return play(replace(like, arrivals=(*arrivals, due), duration=until), make_stage=stage)
+    run = play(replace(like, arrivals=(*arrivals, due), duration=until), make_stage=stage)
+    changes = (
+        Change(each.at.timestamp(), each.revision, each.resource.kind, each.type, each.obj)
+        for each in run.changes
+    )
+    assert excessive_writes(changes, POOL) == []
+    return run
 
 
 def with_features(like: Cluster = MOVE_FIRST, **features: object) -> Cluster:

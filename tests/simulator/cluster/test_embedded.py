@@ -108,3 +108,12 @@ def test_parts_that_undo_each_other_for_ever_are_an_error(monkeypatch: pytest.Mo
     cluster.add(Restless(cluster.store))
     with pytest.raises(RestlessError, match="no rest at 2026-11-30T02"):
         cluster.run(never, LONG)
+
+
+def test_a_loop_of_writes_to_one_object_is_an_error_at_once() -> None:
+    cluster = populated(seed=1)
+    restless = Restless(cluster.store)
+    cluster.add(restless)
+    with pytest.raises(RestlessError, match=r"no rest at 2026-11-30T02\S+ for Node "):
+        cluster.run(never, LONG)
+    assert restless.changes == embedded.MOST_CHANGES + 1

@@ -11,7 +11,7 @@ from hooks import names
 from noderotation.simulator.verdict.budgets import budgets_kept, is_sent_away
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.checks import violations
-from noderotation.simulator.verdict.convergence import comes_to_rest
+from noderotation.simulator.verdict.convergence import attempts_write_little, comes_to_rest
 from noderotation.simulator.verdict.history import Change, Moment, Object, replay
 from noderotation.simulator.verdict.lifecycle import nothing_left, one_at_a_time, successor_first
 from noderotation.simulator.verdict.moves import (
@@ -231,6 +231,7 @@ INVARIANTS = (
     replaced_before_the_delete,
     kept_after_a_return,
     stops_keep_the_way_back,
+    attempts_write_little,
 )
 _BESIDE = "are being deleted at once"
 """Nodes that are reaped or deleted by hand leave beside the candidates."""
