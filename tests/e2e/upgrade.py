@@ -17,6 +17,7 @@ import pytest
 from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.model.disruption import Disruption
+from noderotation.doctor.report import EXIT_INCOMPLETE
 from noderotation.simulator.verdict.lifecycle import all_replaced
 from noderotation.simulator.verdict.queries import anchors, has_condition
 from tests.e2e.control_plane import ControlPlane
@@ -105,8 +106,8 @@ def _disruption(plane: ControlPlane) -> Disruption:
     return parse_disruption(plane.api.get("NodePool", SUGGESTED))
 
 
-def _suggest(plane: ControlPlane, installation: Installation) -> str:
-    """Run ``suggest --apply`` of the installed release. Its last step, ``doctor``, reaches no Pod."""
+def _suggest(plane: ControlPlane, installation: Installation) -> None:
+    """Run ``suggest --apply`` of the installed release, and verify that its policy is in place."""
     flags = [f"--pool={SUGGESTED}", "--apply", "--yes", f"--kubeconfig={plane.kubeconfig}"]
     hours = ["--start=02:00", "--end=06:00", f"--timezone={zone_at(NOON)}"]
     done = subprocess.run(
@@ -116,8 +117,11 @@ def _suggest(plane: ControlPlane, installation: Installation) -> str:
         text=True,
         check=False,
     )
-    assert "Waiting for noderotation and testing it" in done.stdout, done.stdout + done.stderr
-    return done.stdout
+    output = done.stdout + done.stderr
+    # The last step is doctor, which reaches no Pod here, and may find no other evidence of a sync yet.
+    assert done.returncode in {0, EXIT_INCOMPLETE}, output
+    policies = plane.api.find("RotationPolicy")
+    assert [has_condition(each, "Ready") for each in policies] == [True], output
 
 
 def _purposes(plane: ControlPlane) -> list[str]:
