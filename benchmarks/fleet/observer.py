@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import NamedTuple
 
-from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change, Object
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +73,7 @@ def observe(changes: Sequence[Change], started: float) -> Figures:
         old_nodes=len(old),
         old_pods=workloads.replicas.total(),
         seconds=finished - started,
-        soak_seconds=sum(_soaks(changes, finished)) + sum(_soaks_in_moves(claims)),
+        soak_seconds=sum(_soaks(changes, finished)) + sum(_soaks_in_moves(changes)),
         overlaps=workloads.overlaps,
         evictions=len(workloads.evicted),
         unscheduled_seconds=workloads.unscheduled_seconds,
@@ -153,19 +153,33 @@ def _soaks(changes: Sequence[Change], until: float) -> Iterator[float]:
     """Yield the lengths of the periods before ``until`` in which the NodePool recorded a soaking canary."""
     pools = (change for change in changes if change.kind == "NodePool")
     for change, following in pairwise(pools):
-        annotations = change.object["metadata"].get("annotations", {})
-        records = (text for key, text in annotations.items() if key.endswith(".io/verifying"))
-        if any("recovered" in json.loads(text) for text in records):
+        if any("recovered" in record for record in _lane_records(change, "verifying")):
             yield min(following.at, until) - min(change.at, until)
 
 
-def _soaks_in_moves(claims: Sequence[Change]) -> Iterator[float]:
+def _soaks_in_moves(changes: Sequence[Change]) -> Iterator[float]:
     """Yield the lengths of the periods in which a move kept its old node only for the canary's soak."""
+    canaries = {
+        record["claim"]
+        for change in changes
+        if change.kind == "NodePool"
+        for record in _lane_records(change, "moving")
+        if record.get("canary")
+    }
     since: dict[str, float] = {}
-    for change in claims:
+    for change in changes:
+        if change.kind != "NodeClaim" or change.name not in canaries:
+            continue
         if change.name in since:
             yield change.at - since.pop(change.name)
         annotations = change.object["metadata"].get("annotations", {})
-        awaited = json.loads(annotations.get("noderotation.io/move", "{}")).get("awaited", "")
-        if annotations.get("noderotation.io/state") == "moving" and "canarySoak" in awaited:
+        move = json.loads(annotations.get("noderotation.io/move", "{}"))
+        has_arrived = "recovered" in move and not move.get("has_next_round")
+        if annotations.get("noderotation.io/state") == "moving" and has_arrived:
             since[change.name] = change.at
+
+
+def _lane_records(pool: Change, name: str) -> Iterator[Object]:
+    """Yield the JSON annotation with this name of each of the NodePool's lanes."""
+    annotations = pool.object["metadata"].get("annotations", {})
+    return (json.loads(text) for key, text in annotations.items() if key.endswith(f".io/{name}"))

@@ -1,4 +1,4 @@
-"""Tests the observer on hand-made histories, and the description of the pool. No control plane is needed."""
+"""Tests the observer and the description of the pool. No control plane is needed."""
 
 from __future__ import annotations
 
@@ -7,8 +7,13 @@ import json
 import pytest
 
 from benchmarks.fleet import pool
+from benchmarks.fleet.arms import TEMPLATE_CHANGE
 from benchmarks.fleet.observer import Figures, observe
+from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.verdict.history import Change, Object
+from tests.scenarios.hard_pools import Pools
+from tests.scenarios.policies import policy
+from tests.scenarios.recommended import NO_DRIFT
 
 START = 10
 
@@ -124,18 +129,22 @@ def test_only_the_soak_before_the_last_old_node_is_gone_counts() -> None:
     assert seen.soak_seconds == 12 + 5
 
 
-def test_the_soak_before_the_deletion_of_a_moved_node_counts_too() -> None:
-    def moving(at: float, state: str, awaited: str) -> Change:
-        move = json.dumps({"awaited": awaited})
-        annotations = {"noderotation.io/state": state, "noderotation.io/move": move}
-        metadata = {"name": "a", "annotations": annotations}
-        return Change(at, 0, "NodeClaim", "MODIFIED", {"metadata": metadata})
-
-    soak = "the end of safety.canarySoak"
-    seen = figures(
-        moving(20, "moving", "a Pod"), moving(30, "moving", soak), moving(42, "draining", soak)
-    )
-    assert seen.soak_seconds == 12
+@pytest.mark.parametrize("strategy", ["Surge", "MoveFirst"])
+def test_the_soak_of_the_real_hooks_is_measured(strategy: str) -> None:
+    with Pools("p", pace=Pace()) as stage:
+        stage.pool()
+        stage.api.patch("NodePool", "pa", {"spec": {"disruption": {"budgets": [NO_DRIFT]}}})
+        stage.app("web", "1500m", replicas=2)
+        stage.app("shop", "1500m", replicas=2)
+        started = stage.changes[-1].at + 1
+        stage.pause(3600)
+        stage.api.patch("NodePool", "pa", TEMPLATE_CHANGE)
+        spec = {"strategy": strategy, "rotateDrifted": True, "safety": {"canarySoak": "5m"}}
+        stage.api.apply_objects(policy("pa", name="", surge=None, **spec))
+        stage.pause(3600)
+        seen = observe(stage.changes, started)
+    assert seen.old_nodes == 2
+    assert 270 <= seen.soak_seconds <= 330
 
 
 def test_a_history_in_which_an_old_node_remains_is_refused() -> None:
