@@ -46,6 +46,11 @@ class BadNight:
         self._claims: list[str] = []
         self._original_pods: list[Object] = []
 
+    @property
+    def replicas(self) -> int:
+        """The number of Pods that all workloads should have."""
+        return len(self._original_pods)
+
     def create_pool(self, *, pauses_consolidation: bool = False) -> None:
         """Create the NodePool, whose nodes have 3.9 allocatable CPUs."""
         self._manages_budgets = pauses_consolidation
@@ -72,7 +77,7 @@ class BadNight:
 
     def add_node(self, *workloads: Object) -> str:
         """Run the workloads on a new node, and return its name once Karpenter may consolidate it."""
-        wanted = len(self._original_pods) + sum(one["spec"]["replicas"] for one in workloads)
+        wanted = self.replicas + sum(one["spec"]["replicas"] for one in workloads)
         self.stage.api.apply_objects(*workloads)
         self.wait_until("the Pods are Ready", lambda: len(self._ready_pods()) == wanted)
         (claim,) = set(self.world.claims()) - set(self._claims)
@@ -151,8 +156,7 @@ class BadNight:
 
     def await_recovery(self) -> None:
         """Wait until all workloads have all their replicas again."""
-        wanted = len(self._original_pods)
-        self.wait_until("all Pods are Ready", lambda: len(self._ready_pods()) == wanted)
+        self.wait_until("all Pods are Ready", lambda: len(self._ready_pods()) == self.replicas)
 
     def stopped(self) -> list[str]:
         """Return the workload of each original Pod that is no longer Ready."""

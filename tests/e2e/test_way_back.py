@@ -10,6 +10,7 @@ from collections.abc import Iterator
 import pytest
 
 from noderotation.simulator.cluster.controllers.kubelets import REJECTED_IMAGES
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing
 from tests.e2e.bad_night import IMAGE, BadNight
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
@@ -68,14 +69,34 @@ def pause_in_an_outage(night: BadNight) -> None:
     night.let_karpenter_act()
     assert node not in [pod["spec"]["nodeName"] for pod in night.world.pods()]
     night.end_recovery_timeout()
-    _database_is_back(night, node)
+    _all_pods_are_back(night, node)
 
 
 def abort_in_an_outage(night: BadNight) -> None:
     """After an abort, the Pod goes back without waiting for the 15 minutes of ``recoveryTimeout``."""
     node = _take_a_database_down(night)
     night.command("abort")
-    _database_is_back(night, node)
+    _all_pods_are_back(night, node)
+
+
+def pause_without_registry(night: BadNight) -> None:
+    """After a pause, the Pod that has its image stays, and the other goes back after ``recoveryTimeout``."""
+    node = _move_a_replica_without_registry(night)
+    night.command("pause", "--for=2h")
+    night.wait_until("the old node is uncordoned", lambda: not night.is_cordoned(node))
+    night.let_karpenter_act()
+    assert sum(map(is_pull_failing, night.world.pods())) == 1
+    night.end_recovery_timeout()
+    _all_pods_are_back(night, node)
+    assert night.stopped() == ["web"]
+
+
+def abort_without_registry(night: BadNight) -> None:
+    """After an abort, the Pod goes back at once to the only node that has its image."""
+    node = _move_a_replica_without_registry(night)
+    night.command("abort")
+    _all_pods_are_back(night, node)
+    assert night.stopped() == ["web"]
 
 
 def _add_two_nodes(night: BadNight, *, stop_slowly: bool = False) -> None:
@@ -116,11 +137,25 @@ def _take_a_database_down(night: BadNight) -> str:
     return node
 
 
-def _database_is_back(night: BadNight, node: str) -> None:
+def _move_a_replica_without_registry(night: BadNight) -> str:
+    """Move one of two replicas to a node that cannot pull its image, and return the old node's name.
+
+    The workload keeps a Ready Pod, so the failing Pod stays for ``recoveryTimeout``, and no command is late.
+    """
+    night.create_pool()
+    node = night.add_node(night.deployment("web", "1500m", replicas=2))
+    night.registry.is_down = True
+    night.move_until_a_pod_fails()
+    assert night.stopped() == ["web"]
+    return node
+
+
+def _all_pods_are_back(night: BadNight, node: str) -> None:
     night.await_recovery()
     night.await_the_end()
     night.await_recovery()
-    assert [pod["spec"]["nodeName"] for pod in night.world.pods()] == [node]
+    nodes = [pod["spec"]["nodeName"] for pod in night.world.pods()]
+    assert nodes == [node] * night.replicas
     assert not night.is_cordoned(node)
 
 
@@ -133,6 +168,8 @@ NIGHTS: dict[str, Night] = {
         databases_await_the_scout,
         pause_in_an_outage,
         abort_in_an_outage,
+        pause_without_registry,
+        abort_without_registry,
     )
 }
 
