@@ -46,25 +46,31 @@ def resolve_bounds(strategy: Strategy, replicas: int) -> Bounds | None:
     return Bounds(surge, 1 if surge == unavailable == 0 else unavailable)
 
 
+def _obstacle_to_surge(strategy: Strategy, replicas: int, *, paused: bool) -> Obstacle | None:
+    """Return the field because of which a Deployment's rollouts run no extra Pod, or None if they do."""
+    if paused:
+        return Obstacle.PAUSED
+    if strategy.type != _ROLLING_UPDATE:
+        return Obstacle.TYPE
+    return None if _resolve(strategy.max_surge, replicas, up=True) else Obstacle.SURGE
+
+
 def why_no_surge(strategy: Strategy, replicas: int, *, paused: bool) -> str:
     """Return why a Deployment's rollouts run no extra Pod, as a phrase that follows its name, or ""."""
-    if paused:
-        return "is paused"
-    if strategy.type != _ROLLING_UPDATE:
-        return f"has the strategy {strategy.type}"
-    return "" if _resolve(strategy.max_surge, replicas, up=True) else "has a maxSurge of 0"
+    phrases = {
+        None: "",
+        Obstacle.PAUSED: "is paused",
+        Obstacle.TYPE: f"has the strategy {strategy.type}",
+        Obstacle.SURGE: "has a maxSurge of 0",
+    }
+    return phrases[_obstacle_to_surge(strategy, replicas, paused=paused)]
 
 
 def find_obstacle(deployment: Deployment) -> Obstacle | None:
     """Return the Deployment field that prevents a zero-downtime rollout, or None if no field does."""
-    if deployment.paused:
-        return Obstacle.PAUSED
     strategy = deployment.strategy
-    if strategy.type != _ROLLING_UPDATE:
-        return Obstacle.TYPE
-    surge = _resolve(strategy.max_surge, deployment.replicas, up=True)
-    if not surge:
-        return Obstacle.SURGE
+    if obstacle := _obstacle_to_surge(strategy, deployment.replicas, paused=deployment.paused):
+        return obstacle
     limits = resolve_bounds(strategy, deployment.replicas)
     # With one replica, a maxUnavailable of at least 1 or of 100% lets the Deployment controller remove
     # the only Pod as soon as the new Pod is created.
