@@ -458,21 +458,32 @@ class _Trial:
 
     @lazy
     def _sample(self) -> _Sample:
-        """The largest of the NodePool's first nodes that is not being rotated or deleted."""
+        """The largest of the NodePool's first nodes that is not being rotated or deleted.
+
+        A node that noderotation protects, such as one that is kept after a return, is the last resort.
+        """
         client = self.installation.client
         found = client.first(
             NODECLAIMS.collection_path(), SAMPLE_SIZE, labels=f"{names.NODEPOOL_LABEL}={self.name}"
         )
         claims = [(parse_api_object(parse_nodeclaim, "a NodeClaim", one), one) for one in found]
         claims.sort(key=lambda pair: -(pair[0].allocatable or {}).get("cpu", 0))
+        kept = None
         for claim, claim_json in claims:
             if claim.deleting or claim.state is ClaimState.PENDING or not claim.node_name:
                 continue
             if node_json := find(client, NODES.object_path(claim.node_name)):
                 node = parse_named(parse_node, "Node", node_json)
                 # The patch would omit a cordon or an annotation that the Node already has.
-                if not (node.marked or node.unschedulable or node.opted_out):
-                    return _Sample(claim, claim_json, node, node_json)
+                if node.unschedulable or node.opted_out:
+                    continue
+                sample = _Sample(claim, claim_json, node, node_json)
+                if not node.marked:
+                    return sample
+                kept = kept or sample
+        # The cluster has already admitted what noderotation has written on a node that it protects.
+        if kept is not None:
+            return kept
         raise CannotCheck(
             f"The NodePool {self.name} has no node for a dry run.",
             "Run the command again when the NodePool has a node that is not cordoned, excluded or "

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.cluster.errors import Refused
+from hooks.cluster.errors import ClusterError
 from hooks.cluster.resources import event_resource_of
 from hooks.cluster.responses import Json
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
@@ -61,7 +61,7 @@ def _is_about_noderotation(reference: Json) -> bool:
 def is_from_start_up(installation: Installation, event: Json) -> bool:
     """Return whether the error only shows that Metacontroller was running before noderotation was.
 
-    The caller must have seen a NodePool sync succeed since. An error that continues gets a later time.
+    That proves nothing until a NodePool sync has succeeded. An error that continues gets a later time.
     """
     server = installation.hook_server
     # A server that has crashed also becomes Ready after the errors.
@@ -72,7 +72,7 @@ def is_from_start_up(installation: Installation, event: Json) -> bool:
     if event["reason"] == "CreateError" and not _has_started(installation, event["involvedObject"]):
         return False
     started = server.ready_since
-    with suppress(CannotCheck, Refused):
+    with suppress(CannotCheck, ClusterError):
         metacontroller = installation.metacontroller
         if metacontroller.ready_pods and not metacontroller.has_restarted:
             started = max(started, metacontroller.ready_since)

@@ -62,8 +62,7 @@ def check_hook_calls(installation: Installation, wait: float) -> Iterator[Result
     yield from run("controller-objects", partial(check_controller_objects, installation))
     calls = run("hook-calls", partial(_hook_calls, installation, wait))
     yield from calls
-    reached = calls[0].outcome.status in {Status.PASSED, Status.WARNING}
-    yield from run("sync-errors", partial(_sync_errors, installation, reached=reached))
+    yield from run("sync-errors", partial(_sync_errors, installation, calls[0].outcome.status))
     yield from run("policy-status", partial(_policy_status, installation))
 
 
@@ -236,15 +235,23 @@ def judge_calls(calls: Counts, wait: float, resync: int) -> Outcome:
     return failed(f"{message} It should call for each NodePool every {resync} seconds.", _CAUSES)
 
 
-def _sync_errors(installation: Installation, *, reached: bool) -> Outcome:
+def _sync_errors(installation: Installation, calls: Status) -> Outcome:
+    """Return the outcome for Metacontroller's error Events. ``calls`` is the status of ``hook-calls``."""
+    reached = calls in {Status.PASSED, Status.WARNING}
     errors = read_error_events(installation)
     since = datetime.now(UTC) - RECENT
     events = [event for event in errors.events if last_seen(event) > since]
     if not events:
         errors.require_complete()
         return passed("Metacontroller has reported no error about noderotation for ten minutes.")
-    if reached:
+    if calls is not Status.FAILED:
         events = [event for event in events if not is_from_start_up(installation, event)]
+    if not events and not reached:
+        raise CannotCheck(
+            "Metacontroller reported errors only while noderotation was starting, but no call is known to"
+            " have succeeded since.",
+            "Run the command again in a minute.",
+        )
     if not events:
         errors.require_complete()
         return passed("Metacontroller has reported no error since noderotation finished starting.")

@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from hooks import names
 from hooks.cluster.connection import CALL_TIMEOUT
 from tests.cli.conftest import Run
 from tests.cluster.standin import LONG, NOT_SERVED, Reply, Seen, StandIn, status_of
@@ -44,7 +45,7 @@ Cluster = dict[str, Any]
 def pod(*, ready: bool = True) -> Any:
     state = {} if ready else {"waiting": {"reason": "CrashLoopBackOff"}}
     return {
-        "metadata": {"name": "hooks-1"},
+        "metadata": {"name": "hooks-1", "creationTimestamp": "2026-01-01T00:00:00Z"},
         "spec": {"containers": [{"image": HOOKS}]},
         "status": {
             "conditions": [{"type": "Ready", "status": str(ready)}],
@@ -477,3 +478,37 @@ def test_only_errors_from_before_the_first_start_are_dismissed(
     cluster["/apis/apps/v1/statefulsets"] = cluster["/apis/apps/v1/deployments"] = {"items": []}
     cluster[PROXY] = calls(change.get("answer", 200))
     assert result(run, "sync-errors", wait=1)["status"] == status
+
+
+def test_a_refused_connection_just_after_the_installation_is_no_failure(
+    run: Run, firewalled: Cluster
+) -> None:
+    firewalled[PODS]["items"][0]["status"]["conditions"][0]["lastTransitionTime"] = ago(0.1)
+    firewalled[PODS]["items"][1]["status"]["conditions"][0]["lastTransitionTime"] = ago(0.1)
+    firewalled[INVENTORIES] = {"items": []}
+    refused = {"message": "dial tcp 10.0.0.7:80: connect: connection refused"}
+    firewalled[EVENTS] = {"items": [error_event("SyncError", 0.2) | refused]}
+    found = result(run, "sync-errors")
+    assert (found["status"], "again" in found["fix"]) == ("notChecked", True)
+
+
+@pytest.mark.parametrize(("is_cordoned", "status"), [(False, "passed"), (True, "notChecked")])
+def test_a_node_that_is_kept_after_a_return_serves_for_the_dry_runs(
+    run: Run, cluster: Cluster, is_cordoned: bool, status: str
+) -> None:
+    kept = {names.DO_NOT_DISRUPT: "true", names.DO_NOT_DISRUPT_OWNED: "true"}
+    claim, host = node("a", "40h")["items"]
+    host["metadata"] |= {"annotations": kept, "resourceVersion": "1", "uid": "a"}
+    host["spec"] = {"unschedulable": is_cordoned}
+    claim["metadata"]["uid"] = "a"
+    nodepool = pool()
+    nodepool["metadata"]["uid"] = "api"
+    user = {"username": f"system:serviceaccount:{SYSTEM}:{HOOKS}"}
+    cluster |= {
+        POLICIES: {"items": [policy()]},
+        "/api/v1/nodes/a": host,
+        "/apis/authentication.k8s.io/v1/selfsubjectreviews": {"status": {"userInfo": user}},
+        "/apis/karpenter.sh/v1/nodeclaims": {"items": [claim]},
+        "/apis/karpenter.sh/v1/nodepools/api": nodepool,
+    }
+    assert result(run, "node-patch")["status"] == status
