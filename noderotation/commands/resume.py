@@ -242,12 +242,15 @@ def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
     if not lines and not remaining_stops:
         unchanged = "" if resumption.annotations else ", so nothing was changed"
         lines.append(f"NodePool {pool} is not halted by a failure{unchanged}.")
-    skip, remove = ("Would skip", "Would remove") if dry_run else ("Skipped", "Removed")
+    skip = "Would skip" if dry_run else "Skipped"
     lines += [
         f"{skip} the verification of the rotation of NodeClaim {claim}."
         for claim in resumption.skipped
     ]
-    lines += [f"{remove} the annotation {key}." for key in resumption.annotations]
+    if dry_run:
+        lines += [f"Would remove the annotation {key}." for key in resumption.annotations]
+    elif resumption.causes:
+        lines.append(f"These failures no longer stop rotations in NodePool {pool}.")
     lines += [
         f"The rotation of NodeClaim {claim} is still being verified. To stop waiting for its"
         " workloads, add --skip-verification."

@@ -88,9 +88,7 @@ def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
     assert done.stdout.splitlines() == [
         f"NodePool api: {CAUSE}",
         "Skipped the verification of the rotation of NodeClaim api-2.",
-        "Removed the annotation lane-2.noderotation.io/verifying.",
-        "Removed the annotation noderotation.io/last-verified.",
-        "Removed the annotation noderotation.io/verification-failed.",
+        "These failures no longer stop rotations in NodePool api.",
         (
             "If the current node image and template are still untested, noderotation first "
             "rotates a single node. If that node's workloads do not recover, rotations halt "
@@ -105,7 +103,7 @@ def test_failing_moved_pods_are_forgotten(server: StandIn, run: Run) -> None:
     annotations_of(server, POOL)[names.WATCHED] = to_annotation(watch)
     assert run("resume", "api").stdout.splitlines()[:2] == [
         "NodePool api: Pods that were moved from NodeClaim api-0 were failing.",
-        "Removed the annotation noderotation.io/watched.",
+        "These failures no longer stop rotations in NodePool api.",
     ]
 
 
@@ -231,9 +229,9 @@ def test_the_waits_after_returns_are_named_and_ended(server: StandIn, run: Run) 
             "cause": "It hung.",
         }
     ]
-    wait, removal, *_ = run("resume", "api").stdout.splitlines()
+    assert preview["removedAnnotations"] == [names.RETURNS]
+    wait, *_ = run("resume", "api").stdout.splitlines()
     assert ("NodeClaim api-6" in wait, "2026-11-29 21:00 UTC. It hung." in wait) == (True, True)
-    assert "noderotation.io/returns" in removal
     assert annotations_of(server, POOL) == UNRELATED | WATCHED
 
 
