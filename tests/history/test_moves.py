@@ -19,12 +19,13 @@ from hooks.rotation.model.moves import Return, Returns
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from noderotation.commands.main import group
+from noderotation.simulator.cluster.controllers.kubelets import REJECTED_IMAGES
 from tests.history.stage import FORBIDDEN, HistoryStage
 from tests.history.test_ledger import CLAIM, POOL, at, seen
 from tests.history.test_writing import outcomes
 from tests.scenarios.apps import begin_apps
 from tests.scenarios.driver import RotationDriver
-from tests.scenarios.faults import PROBED_POD, set_image
+from tests.scenarios.faults import PROBED_POD, annotate_new_nodes, set_image
 from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import SAFETY
 from tests.scenarios.stage import Object
@@ -174,3 +175,30 @@ def test_a_round_that_is_followed_by_another_says_so() -> None:
     ((_, record),) = ledger.records()
     assert (record.outcome, record.times.ended_at) == (Outcome.CANCELLED, at(300))
     assert record.message.endswith("The rotation continued with another round.")
+
+
+@pytest.mark.long
+def test_a_return_that_an_abort_has_caused_says_so(tmp_path: Path) -> None:
+    with HistoryStage("api") as stage, stage.probing():
+        driver = begin_apps(stage, (1,), Shape(grace="2m", pod_annotations=PROBED_POD))
+        image = driver.world.pods()[0]["spec"]["containers"][0]["image"]
+        annotate_new_nodes(driver.world, {REJECTED_IMAGES: image})
+        driver.govern(strategy="MoveFirst", safety=SAFETY | {"recoveryTimeout": "15m"})
+        (claim,) = driver.originals
+        driver.ask()
+        driver.reported("MoveStarted", claim)
+        stage.pause(30)
+        driver.world.annotate_pool(abort=claim)
+        stage.pause(90)
+        (record,) = records_of(stage, claim)
+        kinds = (names.RECORD_KIND, names.INVENTORY_KIND)
+        items = [each for kind in kinds for each in stage.api.find(kind)]
+    assert "returnedAt" in record["times"]
+    assert record["message"].startswith("A user aborted the rotation. Deployment ")
+
+    dump = tmp_path / "history.json"
+    dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    arguments = ["history", str(dump), f"--at={stage.now().isoformat()}"]
+    text = " ".join(CliRunner().invoke(group, arguments).stdout.split())
+    assert "1 aborted attempt: " in text
+    assert ("unused successor" in text, "UnusedSuccessor" in text) == (True, False)

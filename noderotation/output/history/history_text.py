@@ -9,6 +9,8 @@ from statistics import median_low
 from typing import Final
 
 from hooks import names
+from hooks.history.attempts import ABORTED
+from hooks.history.endings import NODEPOOL_DELETED, UNUSED_SUCCESSOR
 from hooks.history.model import Outcome, RotationRecord
 from hooks.history.records import describe_forced_pods
 from noderotation.forecast.history.age_causes import cause_in, describe_blocker
@@ -26,6 +28,8 @@ _PROBLEMS: Final = {
     Outcome.FAILED: "failed attempt",
     Outcome.UNKNOWN: "unexplained deletion",
 }
+_REASONS: Final = {UNUSED_SUCCESSOR: "unused successor", NODEPOOL_DELETED: "with its NodePool"}
+"""Words for those reasons of a deletion that neither Karpenter nor a policy has a name for."""
 _PROBLEM_HEADER: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "AFTERWARDS")
 _HEADER: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "OUTCOME", "TOOK", "REASON")
 _ROOM_FOR_GAPS: Final = 3
@@ -159,7 +163,7 @@ def _problem(record: RotationRecord, history: History) -> Entry:
         )
     noun = _PROBLEMS[record.outcome]
     if record.outcome is Outcome.FAILED and record.times.returned_at is not None:
-        noun = "return"
+        noun = "aborted attempt" if record.message.startswith(ABORTED) else "return"
     return Entry(noun, summary, detail, [*_cells(record, history)[:5], afterwards])
 
 
@@ -167,7 +171,7 @@ def _cells(record: RotationRecord, history: History) -> Sequence[str]:
     node, times, took = record.node, record.times, _duration(record)
     age = format_age(times.ended_at - node.created_at) if node.created_at else ""
     remarks = (
-        record.reason,
+        _REASONS.get(record.reason, record.reason),
         "" if record.mode == "Surge" else record.mode,
         "last chance" * record.last_chance,
         "canary" * record.canary,
