@@ -29,7 +29,7 @@ from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import affected_workloads
-from hooks.rotation.reports.safety_events import halted_event
+from hooks.rotation.reports.safety_events import failed_verification_event, halted_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workload_key
 from noderotation.forecast.model.engine.fleet import Fleet
@@ -428,3 +428,21 @@ def test_the_wait_for_a_return_names_the_image_on_which_the_pod_fails(
     ).step
     assert step.action is Action.WAIT
     assert (image in step.text) == is_named
+
+
+UNJOINED = replace(ROTATION, claim="", workloads=(), successor="")
+
+
+def test_the_pods_that_wait_for_a_node_that_never_joins_are_listed() -> None:
+    waiting = web("")
+    waiting["status"] = {"phase": "Pending"}
+    waiting["metadata"]["creationTimestamp"] = at("-1h")
+    found = present(halt(UNJOINED, node_failed=True), OLD, deployment("web"), waiting)
+    assert found.titles(Condition.DOWN) == [WEB.title]
+    assert found.step.action is Action.PIN_IMAGE
+
+
+def test_nobody_is_sent_to_the_pods_of_a_node_that_never_joined() -> None:
+    obs, _ = observe("0s", RULES, pool())
+    failures = FailedRotations(1, NOW, UNJOINED, node_failed=True)
+    assert "its Pods" not in failed_verification_event(obs.pool, failures, NOW).note

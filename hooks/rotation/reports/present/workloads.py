@@ -19,12 +19,14 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.present import Condition, WorkloadState
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.move.terms import seconds
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.reports.failed_workloads import failures_of_repairs
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 _MAX_NODES: Final = 10
+_MAX_UNSCHEDULED: Final = 100
 
 
 def recorded_failures(view: View) -> list[Workload]:
@@ -54,7 +56,17 @@ def affected_workloads(view: View) -> list[Workload]:
             found += workloads_of_pods(failing)
     for record in _drains(view):
         found += record.workloads
-    return found
+    return found + _waiting_for_a_node(view)
+
+
+def _waiting_for_a_node(view: View) -> list[Workload]:
+    """Return the workloads with unscheduled Pods, while the NodePool's new nodes do not join the cluster."""
+    failures = view.pool.failures
+    if failures is not None and failures.has_unjoined_nodes:
+        with suppress(ReadError):
+            pods = view.failures_reader.unscheduled_pods(None, Selector(), _MAX_UNSCHEDULED)
+            return list(workloads_of_pods(reschedulable_pods(pods)))
+    return []
 
 
 def moves_in_progress(view: View) -> Iterator[tuple[Claim, MoveState]]:
