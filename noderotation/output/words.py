@@ -223,11 +223,17 @@ def finding_line(row: Row) -> str:
 
 def later_expiries(plan: Plan) -> Iterator[str]:
     """Yield a sentence about the nodes that will expire after the plan ends, if there are any."""
-    deadlines = [life.deadline for life in plan.lives if life.later_cause and life.deadline]
+    deadlines = [
+        (life.deadline, zone_of(each.policy))
+        for each in plan.pools
+        for life in each.lives
+        if life.later_cause and life.deadline
+    ]
     if deadlines:
+        first, zone = min(deadlines, key=lambda each: each[0])
         yield (
             f"After the plan ends, {counted(len(deadlines), 'node')} will expire before being"
-            f" rotated, the first on {local(min(deadlines), UTC)}."
+            f" rotated, the first on {local(first, zone)}."
         )
 
 

@@ -7,7 +7,18 @@ from typing import Any
 import pytest
 
 from hooks import names
-from tests.forecast.dumps import Object, budget, node, ours, planned, policy, pool, starts
+from tests.forecast.dumps import (
+    Object,
+    budget,
+    deployment,
+    node,
+    ours,
+    planned,
+    policy,
+    pool,
+    run,
+    starts,
+)
 from tests.forecast.test_move_first import MOVE_FIRST, PROBLEM, PROVEN, pods, prose
 from tests.forecast.test_status import status
 
@@ -161,3 +172,20 @@ def test_no_other_single_pod_gets_that_advice(
     text = prose("plan --for 3d --all", rules, nodepool, node("a", "40h"), *PROVEN, only)
     assert "SingleStatefulPod" in text
     assert ADVICE_ON_CONSOLIDATION not in text
+
+
+@pytest.mark.parametrize("command", ["plan", "status"])
+@pytest.mark.parametrize("detaches", [True, False])
+def test_a_surge_policy_learns_that_detach_pods_needs_move_first(
+    command: str, detaches: bool
+) -> None:
+    web = pods("web", "a", 2)
+    for each in web:
+        each["metadata"]["labels"]["pod-template-hash"] = "5d8"
+    counts = {"expectedPods": 2, "currentHealthy": 2, "desiredHealthy": 2, "disruptionsAllowed": 0}
+    strict = budget("web") | {"status": counts}
+    strict["spec"] = {"minAvailable": 2, "selector": strict["spec"]["selector"]}
+    rules = policy(safety={"detachPods": detaches})
+    world = (rules, pool(), node("a", "40h"), deployment("web", replicas=2), strict, *web)
+    text = " ".join(run(command, *world).stdout.split())
+    assert ("set strategy: MoveFirst" in text) == detaches, text

@@ -6,8 +6,22 @@ import re
 from collections.abc import Callable
 
 import pytest
+from click.testing import CliRunner
 
-from tests.forecast.dumps import KEPT, Object, budget, listed, node, planned, pod, policy, pool, run
+from noderotation.commands.main import group
+from tests.forecast.dumps import (
+    EXAMPLE,
+    KEPT,
+    Object,
+    budget,
+    listed,
+    node,
+    planned,
+    pod,
+    policy,
+    pool,
+    run,
+)
 from tests.forecast.test_safety import NIGHT, exhausted, job_pod
 
 APPS = [f"app{n}" for n in range(1, 13)]
@@ -79,3 +93,9 @@ def test_a_question_about_one_nodepool_keeps_exactly_its_notes_and_the_general_o
     text = " ".join(run("plan --for 1d --pool api --all", *objects).stdout.split())
     assert re.findall(r"No rotation starts in NodePool (\S+),", text) == ["api"]
     assert "their NodePool was not found" in text
+
+
+def test_the_answer_about_a_workload_names_its_forced_drain() -> None:
+    arguments = ["plan", str(EXAMPLE), "--workload", "shop/orders"]
+    text = " ".join(CliRunner().invoke(group, arguments).stdout.split())
+    assert "(DrainForced): Pod shop/orders-0 is force-deleted on Thu 05 Nov" in text

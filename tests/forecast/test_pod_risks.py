@@ -162,3 +162,9 @@ def test_a_node_that_is_rotated_early_does_not_count_as_due() -> None:
         if "not yet due (" in line
     ]
     assert (len(rows) > 0, "too short" in "".join(rows)) == (True, False)
+
+
+def test_a_later_expiry_is_in_the_time_zone_of_the_plan() -> None:
+    world = (policy(zone="Europe/Berlin"), pool(), node("a", "20h", marks=KEPT))
+    text = " ".join(run("plan --for 1h", *world).stdout.split())
+    assert "the first on Mon 2026-11-02 21:00 CET." in text

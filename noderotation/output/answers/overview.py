@@ -258,7 +258,8 @@ def _findings(report: Report) -> Iterator[Block]:
         yield Items("finding", [f"Also ({harm.code}): {harm.message}" for harm in harms], wanted=2)
     if late := next((life for life in report.plan.lives if life.load.missed_window), None):
         missed = f"NodeClaim {late.claim.name} is blocked. {late.load.missed_window}"
-        remedy = advice_on_protection(late.load, late.load.protected.detachable)
+        protected = late.load.protected
+        remedy = advice_on_protection(late.load, protected.detachable | protected.lack_move_first)
         yield Items("finding", [f"{missed} {remedy}".rstrip()], required=1)
     yield _unprotected(report)
     if drift := parts.drift_headline(report):

@@ -13,6 +13,7 @@ from noderotation.forecast.model.comparison.moves import PodMove, most_pods_away
 from noderotation.forecast.model.comparison.pod_risks import JOB_INTERRUPTED, is_let_finish
 from noderotation.forecast.model.comparison.replicas import Replica
 from noderotation.forecast.model.plan.draining import describe_drains
+from noderotation.forecast.model.plan.obstacles import DRAIN_FORCED
 from noderotation.forecast.report import Report
 from noderotation.forecast.selection import Selection, pods_of
 from noderotation.forecast.wording import counted, roughly
@@ -20,6 +21,7 @@ from noderotation.output import failed_nodes, words
 from noderotation.output.answers import parts
 from noderotation.output.answers.window import window_sentences
 from noderotation.output.comparison import hours_sentence
+from noderotation.output.harms import pod_harms
 from noderotation.output.layout import Block, Items, Table
 from noderotation.output.members import node_fields
 
@@ -68,6 +70,8 @@ def one_workload(
     if protection.why_not and comparison.expected.outages and workload not in comparison.ties:
         yield f"The plan does not count on the graceful drain, because {protection.why_not}."
     yield parts.fatal_findings(report)
+    forced = (each for each in pod_harms(report, workload) if each.code == DRAIN_FORCED)
+    yield from (f"Finding ({each.code}): {each.message}" for each in forced)
     yield _move_table(report, selection, workload)
     yield parts.late_nodes(report)._replace(wanted=1)
     yield from parts.remarks(report, complete=complete, pods={each.pod.key for each in replicas})

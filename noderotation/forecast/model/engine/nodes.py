@@ -55,6 +55,7 @@ from noderotation.forecast.model.engine.other_pools import first_unfrozen, pools
 from noderotation.forecast.model.engine.protected_pods import (
     advice_on_protection,
     protected_pods_of,
+    protected_pods_without_move,
     with_advice_on_protection,
 )
 from noderotation.forecast.model.engine.simulated_node import (
@@ -134,6 +135,8 @@ def existing_nodes_of(
                 room_elsewhere_from=first_unfrozen(others, obs.now),
                 pools_elsewhere=frozenset(other.name for other in others),
             )
+        elif policy.safety.detaches and not policy.move_first:
+            load = replace(load, protected=protected_pods_without_move(fleet, candidate))
         elif surging:
             load = replace(load, missing_failover=_missing_failover(fleet, policy.safety, claim))
         load = load if claim.ready else _with_arriving_workloads(load, obs.pool, claim)

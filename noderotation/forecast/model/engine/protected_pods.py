@@ -59,6 +59,11 @@ def protected_pods_of(fleet: Fleet, candidate: Candidate) -> ProtectedPods:
     )
 
 
+def protected_pods_without_move(fleet: Fleet, candidate: Candidate) -> ProtectedPods:
+    """Return which of a node's Pods ``detachPods`` would help, under a policy that lacks MoveFirst."""
+    return ProtectedPods(lack_move_first=_detached_by_a_move(fleet, candidate))
+
+
 def _helped_by_annotation(fleet: Fleet, candidate: Candidate) -> frozenset[str]:
     if not any(pod.do_not_disrupt for pod in fleet.pods_on(candidate.claim.node_name)):
         return frozenset()
@@ -72,10 +77,14 @@ def _helped_by_annotation(fleet: Fleet, candidate: Candidate) -> frozenset[str]:
 
 
 def _helped_by_detach(fleet: Fleet, candidate: Candidate) -> frozenset[str]:
+    if candidate.situation.policy.safety.detaches:
+        return frozenset()
+    return _detached_by_a_move(fleet, candidate)
+
+
+def _detached_by_a_move(fleet: Fleet, candidate: Candidate) -> frozenset[str]:
     now = candidate.situation.now
     safety = candidate.situation.policy.safety
-    if safety.detaches:
-        return frozenset()
     closing = closing_budgets_on(fleet, safety, candidate.claim)
     at_minimum = {each.pod.key for each in closing if each.may_be_detached(fleet, now)}
     return released_pods(fleet, replace(safety, detaches=True), candidate.claim, now) | at_minimum
@@ -119,6 +128,7 @@ def advice_on_protection(load: NodeLoad, blocking: Iterable[str]) -> str:
     remedies = (
         (load.protected.releasable, f"add the annotation {_ANNOTATION} to the Pod template"),
         (load.protected.detachable, _USE_THE_DETACH),
+        (load.protected.lack_move_first, "set strategy: MoveFirst, which safety.detachPods needs"),
         (load.protected.kept_singles, _INSTEAD_OF_A_PDB),
     )
     sentences = []

@@ -119,6 +119,8 @@ class ProtectedPods:
     """The Pods that a move would evict if they had ``move-in-window``."""
     detachable: frozenset[str] = frozenset()
     """The Pods that a move would evict if the policy had ``safety.detachPods``."""
+    lack_move_first: frozenset[str] = frozenset()
+    """The Pods that the policy's ``safety.detachPods`` would help if the strategy were MoveFirst."""
     kept_singles: frozenset[str] = frozenset()
     """The only Pods of their StatefulSets, which a PDB keeps from a move as from consolidation."""
     held: Mapping[str, str] = field(default_factory=dict)
