@@ -166,7 +166,7 @@ DETACH_CHECK: Final = PREFIX + "detach-check"
 MANAGED_BUDGETS: Final = PREFIX + "managed-budgets"
 """The disruption budgets that the hook server has added to the NodePool (JSON)."""
 BUDGETS_REFUSED: Final = PREFIX + "budgets-refused"
-"""Why the hook server's last patch of the disruption budgets has failed."""
+"""Why the hook server's last patch of the disruption budgets has failed, or why it renews no drift block."""
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 HELM_RELEASE_NAME: Final = "meta.helm.sh/release-name"
 

@@ -23,6 +23,7 @@ from hooks.rotation.disruption.managed import (
     Policies,
     depends_on_other_pools,
     exposed_until,
+    refusal_for_successors,
     wanted_change,
 )
 from hooks.rotation.disruption.protection import refusal_changes
@@ -57,8 +58,10 @@ class BudgetKeeper:
         """Patch the NodePools that need it. No failure here stops a rotation."""
         reader = ApiReader(self.api.briefly(_TIMEOUT), self.obs.settings.namespace)
         own = self.obs.pool
+        policies = self.obs.policies
         try:
-            is_patched = self._patch_outdated(reader)
+            pools = reader.pools() if depends_on_other_pools(own, policies, self.obs.now) else None
+            is_patched = self._patch_outdated(reader, pools)
         except BudgetsRefused as refusal:
             changes = refusal_changes(own, str(refusal))
             if changes:
@@ -67,14 +70,17 @@ class BudgetKeeper:
         except ClusterError as error:
             get_logger().warning("budgets not checked", nodepool=own.name, problem=str(error))
             return BudgetOutcome()
-        return BudgetOutcome(is_patched, {} if is_patched else refusal_changes(own, ""))
+        if is_patched:
+            return BudgetOutcome(is_patched=True)
+        reason = refusal_for_successors(own, policies, pools or ())
+        return BudgetOutcome(annotations=refusal_changes(own, reason))
 
-    def _patch_outdated(self, reader: ApiReader) -> bool:
-        """Patch the synced NodePool, and those that share its pause. Return whether the former changed."""
+    def _patch_outdated(self, reader: ApiReader, pools: tuple[Pool, ...] | None) -> bool:
+        """Patch the synced NodePool, and those of ``pools`` that share its pause.
+
+        Return whether the former has changed.
+        """
         obs = self.obs
-        pools = None
-        if depends_on_other_pools(obs.pool, obs.policies, obs.now):
-            pools = reader.pools()
         outdated = self._outdated(pools or (obs.pool,), obs.policies)
         if not outdated:
             return False

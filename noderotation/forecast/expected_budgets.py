@@ -2,16 +2,30 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime
 
 from hooks.rotation.disruption.budgets import blocks_drift
-from hooks.rotation.disruption.managed import Policies, obstacle_to_writing
+from hooks.rotation.disruption.managed import (
+    NO_SUCCESSOR_POOL,
+    Policies,
+    obstacle_to_writing,
+    refusal_for_successors,
+)
 from hooks.rotation.disruption.protection import will_block_drift
 from hooks.rotation.disruption.unrenewed import block_end
 from hooks.rotation.model.disruption import BudgetPurpose
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.policy.governance import resolve_governance
+
+
+def with_expected_refusal(pool: Pool, policies: Policies, pools: Iterable[Pool]) -> Pool:
+    """Return the NodePool with what the hook server records about the NodePools for its successors."""
+    if pool.disruption.refusal not in {"", NO_SUCCESSOR_POOL}:
+        return pool
+    refusal = refusal_for_successors(pool, policies, pools)
+    return replace(pool, disruption=replace(pool.disruption, refusal=refusal))
 
 
 def with_expected_budgets(
@@ -33,8 +47,7 @@ def with_expected_budgets(
         return replace(pool, drift_is_held=is_held)
     is_kept = obstacle_to_writing(pool, policy) is None
     runs_out = block_end(pool, now) is not None and not will_block_drift(pool, policy, now)
-    is_released = policy.releases_budgets and not policy.dry_run
-    if is_released or (not runs_out and (is_kept or not policy.manage_budgets)):
+    if policy.releases_budgets or (not runs_out and (is_kept or not policy.manage_budgets)):
         # The hook server writes its entries afresh, or removes them.
         disruption = replace(
             disruption, budgets=disruption.of_user, managed=None, is_expected=is_kept

@@ -55,10 +55,10 @@ class Managed(WithCommands):
         self.api.apply_objects(node_class(name), pool, lodgers(name, "web", "3"))
         self.pause(60)
 
-    def govern(self, **spec: object) -> None:
+    def govern(self, surge: Object | None = None, **spec: object) -> None:
         own = {"nodePoolSelector": {}, "maintenanceWindows": [EVENING], "strategy": "MoveFirst"}
         settings = {"rotateDrifted": True, "manageBudgets": True, **own, **spec}
-        self.api.apply_objects(policy("nightly", name="", surge=None, **settings))
+        self.api.apply_objects(policy("nightly", name="", surge=surge, **settings))
         self.pause(1)
 
     def uninstall(self) -> None:

@@ -446,3 +446,30 @@ def test_a_refused_pause_is_named(stage: Managed) -> None:
     stage.on_patch = lambda _: DENIED
     stage.mark(names.FREEZE, stamp(stage.now() + HOUR))
     assert "consolidate nodes" in (stage.unprotected() or {})["message"]
+
+
+def test_a_dry_run_still_removes_what_an_active_policy_has_added(stage: Managed) -> None:
+    stage.add_pool()
+    stage.govern()
+    stage.govern(dryRun=True)
+    assert stage.blocks("Drifted")
+    stage.govern(dryRun=True, manageBudgets=False)
+    assert (stage.budgets(), names.MANAGED_BUDGETS in stage.marks()) == ([DEFAULT], False)
+
+
+def test_drift_is_not_blocked_for_good_without_a_nodepool_for_successors(stage: Managed) -> None:
+    stage.add_pool()
+    stage.add_pool("pb")
+    stage.api.patch("NodePool", "pa", {"spec": {"limits": {"cpu": "0"}}})
+    stage.govern(surge={"successorNodePools": {"matchLabels": {"successor": "true"}}})
+    stage.pause(120)
+    condition = stage.unprotected() or {}
+    assert condition.get("reason") == "CannotRotate"
+    assert "successorNodePools" in condition["message"]
+    assert 'noderotation_unprotected{nodepool="pa"} 1.0' in stage.replicas[0].scrape()
+    stage.skip(7 * DAY + 2 * HOUR)
+    assert (stage.blocks("Drifted"), stage.blocks("Drifted", name="pb")) == (False, True)
+
+    stage.api.patch("NodePool", "pb", {"metadata": {"labels": {"successor": "true"}}})
+    stage.pause(120)
+    assert (stage.blocks("Drifted"), stage.unprotected()) == (True, None)

@@ -4,13 +4,20 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from fractions import Fraction
 from typing import Any, Literal
 
 import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.disruption.managed import BudgetChange, Policies, wanted_change
+from hooks.rotation.disruption.managed import (
+    BudgetChange,
+    Policies,
+    depends_on_other_pools,
+    refusal_for_successors,
+    wanted_change,
+)
 from hooks.rotation.disruption.protection import protection_gaps
 from hooks.rotation.model.disruption import BudgetPurpose, Disruption, ManagedBudgets, OwnBudget
 from hooks.rotation.model.nodepool import Pool
@@ -50,7 +57,7 @@ NOT_RENEWING: dict[str, Policies] = {
     "without manageBudgets": (parse_policy(policy(rotateDrifted=True)),),
     "a plain catch-all policy": (parse_policy(policy()),),
 }
-KEEP_RECORD = {"invalid", "conflict", "dry run", "dry run without rotateDrifted"}
+KEEP_RECORD = {"invalid", "conflict"}
 
 
 def nodepool(*entries: OwnBudget, **settings: Any) -> Pool:
@@ -170,3 +177,27 @@ def test_a_damaged_record_costs_no_entry(governing: Policies) -> None:
     change = change_of(subject, governing)
     assert change is not None
     assert change.budgets[:2] == subject.disruption.budgets
+
+
+RETIRED = replace(nodepool(DUE), limits={"cpu": Fraction(0)})
+CHOOSING = policies(strategy="MoveFirst", surge={"successorNodePools": {"matchLabels": {"a": "b"}}})
+OTHER = replace(nodepool(), name="other", labels={"a": "b"})
+
+
+@pytest.mark.parametrize(
+    ("other", "outcome"),
+    [
+        (OTHER, "renewed"),
+        (replace(OTHER, freeze=NOW + HOUR), "renewed"),
+        (replace(OTHER, labels={}), "untouched"),
+        (replace(OTHER, limits=RETIRED.limits), "untouched"),
+        (replace(OTHER, static=True), "untouched"),
+        (replace(OTHER, deleting=True), "untouched"),
+    ],
+)
+def test_a_limit_of_0_needs_a_nodepool_for_the_successors(other: Pool, outcome: Outcome) -> None:
+    assert depends_on_other_pools(RETIRED, CHOOSING, NOW)
+    refusal = refusal_for_successors(RETIRED, CHOOSING, (RETIRED, other))
+    subject = replace(RETIRED, disruption=replace(RETIRED.disruption, refusal=refusal))
+    assert outcome_of(change_of(subject, CHOOSING)) == outcome
+    assert bool(protection_gaps([subject], CHOOSING, NOW)) == (outcome == "untouched")

@@ -19,6 +19,7 @@ from hooks.rotation.disruption.budgets import (
 from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
 from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.disruption.managed import (
+    NO_SUCCESSOR_POOL,
     Obstacle,
     Policies,
     obstacle_to_writing,
@@ -195,7 +196,7 @@ def _obstacle(pool: Pool, policy: Policy, now: datetime) -> Obstacle | None:
     """Return why the hook server does not keep the NodePool's budgets up to date, if that is known."""
     if (obstacle := obstacle_to_writing(pool, policy)) is not None:
         return obstacle
-    if pool.disruption.refusal:
+    if pool.disruption.refusal not in {"", NO_SUCCESSOR_POOL}:
         return Obstacle.REFUSED
     return Obstacle.CANNOT_ROTATE if why_not_rotated(pool, policy, now) else None
 

@@ -39,9 +39,10 @@ def is_blocked_by_user(pool: Pool) -> bool:
 def gap_without_rotate_drifted(pool: Pool, policy: Policy, now: datetime) -> Gap | None:
     """Return the gap of a NodePool whose policy has dropped ``rotateDrifted``."""
     why = f"RotationPolicy {policy.name} does not set rotateDrifted, so the drift block is not renewed."
-    advice = "If that is a mistake, set rotateDrifted: true."
-    if not policy.dry_run:
-        advice += " Otherwise manageBudgets: false removes all of noderotation's budgets."
+    advice = (
+        "If that is a mistake, set rotateDrifted: true. Otherwise manageBudgets: false removes all of"
+        " noderotation's budgets."
+    )
     return _unblocked(pool, Obstacle.CANNOT_ROTATE, why, advice, now)
 
 
