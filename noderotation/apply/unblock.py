@@ -17,6 +17,7 @@ from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.protocol.nodepool_file import parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.disruption.budgets import active_until, drift_budgets_of
+from hooks.rotation.disruption.unrenewed import block_end, is_blocked_by_user
 from hooks.rotation.model.disruption import BudgetPurpose, ManagedBudgets
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.state.records import to_annotation
@@ -24,7 +25,7 @@ from noderotation.apply.edits import Edit
 from noderotation.apply.writer import Writer
 from noderotation.forecast.faulty_drains import faulty_drain_warning
 from noderotation.forecast.static_budgets import unblocking_of
-from noderotation.forecast.wording import named_pools
+from noderotation.forecast.wording import local, named_pools
 from noderotation.output.compact_yaml import yaml_line
 
 
@@ -36,6 +37,8 @@ class Unblocked:
     for_git: list[Edit] = field(default_factory=list)
     blocked: list[str] = field(default_factory=list)
     """The NodePools in which Karpenter still replaces no drifted node."""
+    removable: list[str] = field(default_factory=list)
+    """Those of the ``blocked`` NodePools in which ``--unblock-drift`` would end the block."""
     notes: list[str] = field(default_factory=list)
     failures: list[Failure] = field(default_factory=list)
 
@@ -46,6 +49,11 @@ def find_blocked(cluster: AdminClient) -> Unblocked:
     with suppress(ClusterError):
         pools = {each["metadata"]["name"]: each for each in cluster.list_nodepools()}
         result = Unblocked(blocked=[name for name, each in pools.items() if _blocks_drift(each)])
+        policies: tuple[Policy, ...] = ()
+        with suppress(ClusterError):
+            policies = _remaining_policies(cluster) if result.blocked else ()
+        for name in result.blocked:
+            _explain_block(pools[name], policies, result)
         paused = (name for name, each in pools.items() if parse_disruption(each).own)
         if left := [name for name in paused if name not in result.blocked]:
             result.notes.append(
@@ -54,6 +62,25 @@ def find_blocked(cluster: AdminClient) -> Unblocked:
             )
         return result
     return Unblocked()
+
+
+def _explain_block(stored: Json, policies: tuple[Policy, ...], result: Unblocked) -> None:
+    """Add to ``result`` how the NodePool's drift block can end."""
+    pool = parse_nodepool_file(stored).pool
+    now = datetime.now(UTC)
+    remaining = {"spec": {"disruption": {"budgets": unblocking_of(pool, policies, now).budgets}}}
+    if _blocks_drift(remaining):
+        result.notes.append(
+            f"The disruption budget that blocks drift in NodePool {pool.name} seems to be your own. To"
+            " remove it, edit the NodePool."
+        )
+        return
+    result.removable.append(pool.name)
+    end = block_end(pool, now)
+    if end is not None and not is_blocked_by_user(pool):
+        result.notes.append(
+            f"noderotation's drift block in NodePool {pool.name} ends by itself on {local(end, UTC)}."
+        )
 
 
 def _blocks_drift(nodepool: object) -> bool:

@@ -124,12 +124,7 @@ def command(*, request: _Request, namespace: str, access: Access, output: str) -
     for note in drift.notes:
         print_note(note)
     if drift.blocked:
-        advice = "" if unblocks else " Run `noderotation sweep --unblock-drift`."
-        pools = named_pools(drift.blocked, len(drift.blocked))
-        print_text(
-            f"Drift is still blocked in {pools}, so Karpenter replaces no drifted node there.{advice}",
-            err=True,
-        )
+        print_text(_describe_blocked(drift), err=True)
     failures = dict.fromkeys((*result.failures, *drift.failures))
     for failure in failures:
         print_text(f"{_object_name(failure)}: {failure.error}", err=True)
@@ -137,6 +132,15 @@ def command(*, request: _Request, namespace: str, access: Access, output: str) -
         raise click.exceptions.Exit(1)
     if unblocks and drift.blocked and not dry_run:
         raise click.exceptions.Exit(EXIT_INCOMPLETE)
+
+
+def _describe_blocked(drift: Unblocked) -> str:
+    pools = named_pools(drift.blocked, len(drift.blocked))
+    text = f"Drift is still blocked in {pools}, so Karpenter replaces no drifted node there."
+    if not drift.removable:
+        return text
+    where = "" if drift.removable == drift.blocked else f" in {named_pools(drift.removable)}"
+    return f"{text} To end that{where} now, run `noderotation sweep --unblock-drift`."
 
 
 def _warn_of_faulty_drains(cluster: AdminClient, request: _Request) -> None:

@@ -14,7 +14,8 @@ _PATIENCE: Final[timedelta] = 3 * DEFAULT_RESYNC_DELAY
 """A heartbeat is due every minute. One may be lost, and Metacontroller may have to restart."""
 RESTART: Final = NextStep(
     Action.INVESTIGATE,
-    "Get noderotation and Metacontroller running again. To find out which one is down, run:",
+    "If you have uninstalled noderotation, only its RotationPolicies are left to delete, after `noderotation"
+    " sweep --unblock-drift`. Otherwise find out whether noderotation or Metacontroller is down:",
     "noderotation doctor",
 )
 

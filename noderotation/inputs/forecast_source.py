@@ -90,6 +90,9 @@ def _with_flags(source: Source, cluster: Snapshot, now: datetime, *, is_proposal
         cluster = cluster.with_drift(cluster.fleet.claims, now)
     is_proposal = is_proposal or source.as_if_active
     read_at = cluster.newest if source.files else source.reading_time()
+    # A hook server that had stopped has renewed nothing since the dump was taken.
+    if standstill_of(cluster.heartbeat, source.named_time()) is not None:
+        read_at = now
     return cluster.with_expected_budgets(now, read_at=read_at, is_proposal=is_proposal)
 
 

@@ -185,3 +185,61 @@ def test_sweep_names_the_entries_whose_record_is_lost(stage: Managed) -> None:
     stage.mark(names.MANAGED_BUDGETS, None)
     text = " ".join(stage.command("sweep", "--unblock-drift").output.split())
     assert (text.count("Unless it is your own, remove it."), len(stage.budgets())) == (1, 2)
+
+
+@pytest.mark.parametrize("command", ["status", "plan", "check"])
+@pytest.mark.parametrize(("team", "expected"), [("a", []), ("typo", ["CannotRotate"])])
+def test_a_limit_of_0_is_protected_only_with_a_nodepool_for_the_successors(
+    command: str, team: str, expected: list[str]
+) -> None:
+    surge = {"successorNodePools": {"matchLabels": {"team": team}}}
+    retired = merged(pool(limits={"cpu": "0"}), {"status": {"resources": {"nodes": "1"}}})
+    other = merged(pool("other"), {"metadata": {"labels": {"team": "a"}}})
+    rules = merged(MANAGING, {"spec": {"surge": surge}})
+    assert reasons(command, rules, retired, other, node("a", "300h")) == expected
+
+
+@pytest.mark.parametrize("days", [0, 9])
+def test_a_dump_of_a_stopped_cluster_is_not_protected_whenever_it_is_read(
+    stage: Managed, tmp_path: Path, days: int
+) -> None:
+    stage.add_pool()
+    stage.govern()
+    stage.pause(120)
+    stage.uninstall()
+    stage.pause(600)
+    stage.add_pool("pb")
+    later = f"--at={stamp(stage.now() + days * DAY)}"
+    answer = answer_to("status", dump_of(stage, tmp_path), later)
+    assert "notRunningSince" in answer
+    assert [each["nodePool"] for each in answer["unprotected"]].count("pa") == 1
+
+
+def test_status_tells_a_user_who_has_uninstalled_what_is_left(stage: Managed) -> None:
+    stage.add_pool()
+    stage.govern()
+    stage.pause(120)
+    stage.uninstall()
+    assert stage.command("sweep", "--unblock-drift").status == 0
+    stage.pause(600)
+    assert "If you have uninstalled noderotation" in " ".join(stage.status().output.split())
+
+
+def test_sweep_says_when_the_hook_servers_block_ends(stage: Managed) -> None:
+    stage.cluster.clock.advance_to(datetime.now(UTC) - timedelta(hours=1))
+    stage.add_pool()
+    stage.govern()
+    stage.uninstall()
+    text = " ".join(stage.command("sweep").output.split())
+    assert f"ends by itself on {stage.now() + 7 * DAY:%a %Y-%m-%d}" in text
+    assert "--unblock-drift" in text
+
+
+def test_sweep_advises_no_flag_that_keeps_the_users_own_block(stage: Managed) -> None:
+    stage.add_pool(budgets=NO_DRIFT["budgets"])
+    stage.govern()
+    stage.uninstall()
+    stage.command("sweep", "--unblock-drift")
+    text = " ".join(stage.command("sweep").output.split())
+    assert "Drift is still blocked" in text
+    assert ("--unblock-drift" in text, "seems to be your own" in text) == (False, True)

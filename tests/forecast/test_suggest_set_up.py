@@ -76,3 +76,13 @@ def test_only_a_drain_by_karpenter_needs_a_grace_period(*, strategy: str, needed
     world = (policy(strategy=strategy), *UNLIMITED, pod("web", "a"))
     assert ("TGPUnset" in findings(*world)) == needed
     assert ("terminationGracePeriod" in str(suggested(*world)["steps"])) == needed
+
+
+@pytest.mark.parametrize("field", ["rotateDrifted", "manageBudgets"])
+def test_a_setting_that_the_user_has_turned_off_stays_off(field: str) -> None:
+    rules = policy(strategy="MoveFirst")
+    rules["spec"][field] = False
+    result = suggested(rules, pool(), node("a", "300h"), flags="--start 01:00 --end 05:00")
+    (only,) = result["policies"]
+    assert only["spec"][field] is False
+    assert f"{field}: false" in str(result["notes"])

@@ -10,7 +10,7 @@ from typing import Final
 
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
-from hooks.rotation.disruption.managed import obstacle_to_writing
+from hooks.rotation.disruption.managed import NO_SUCCESSOR_POOL, obstacle_to_writing
 from hooks.rotation.disruption.protection import will_block_drift
 from hooks.rotation.model.disruption import AKS, MAX_BUDGETS, Disruption
 from hooks.rotation.model.durations import format_human_duration
@@ -66,6 +66,9 @@ def with_managed_budgets(draft: Draft, fleet: Fleet, request: Request, now: date
     policy = replace(draft.policy, manage_budgets=True)
     if not request.may_manage_budgets or not is_active(policy, fleet):
         return draft
+    # The user has written manageBudgets: false.
+    if draft.origin and draft.origin.releases_budgets:
+        return draft
     if not (policy.rotate_drifted or policy.move_first):
         return draft
     # An existing policy gains nothing from the field if the hook server can write to none of its NodePools.
@@ -82,7 +85,8 @@ def budgets_of(needs: Needs, fleet: Fleet, request: Request, now: datetime) -> B
     """Return the budgets that go with the NodePool's suggested policy."""
     policy = needs.policy
     is_writable = policy is not None and obstacle_to_writing(needs.changed, policy) is None
-    if policy is not None and is_writable and not needs.pool.disruption.refusal:
+    is_refused = needs.pool.disruption.refusal not in {"", NO_SUCCESSOR_POOL}
+    if policy is not None and is_writable and not is_refused:
         return _managed(needs, policy, request, now)
     budgets = _written_by_user(needs, fleet, now)
     relies_on_budgets = policy is not None and (policy.rotate_drifted or policy.move_first)

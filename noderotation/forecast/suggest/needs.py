@@ -84,6 +84,8 @@ class Request:
     """False if the changes are made at once, and the hook server may not patch NodePools."""
     may_detach_pods: bool = True
     """False if the changes are made at once, and the hook server may not patch Pods."""
+    leave_drift: Collection[str] = ()
+    """The RotationPolicies in which the user has written ``rotateDrifted: false``."""
 
     @property
     def assumed(self) -> Assumptions:
@@ -205,7 +207,7 @@ def _needs_of(
     only_drift = as_is
     # The drift budget alone would keep Karpenter from emptying a retired NodePool.
     if current is not None and is_usable(current, pool, now) and not is_retired(pool):
-        only_drift = _covering_drift(as_is, current, fleet, now)
+        only_drift = _covering_drift(as_is, current, fleet, request, now)
     if pool.name in request.recreate or _needs_recreate(fleet, obs, policy, current):
         policy = own_recreate_policy(first).policy
         if current is None:
@@ -223,7 +225,8 @@ def _needs_of(
     if job_time:
         # With closeBefore, rotateAhead expects every node to wait that long, and can rotate far too often.
         policy = replace(policy, rotate_ahead=False)
-    needs = _covering_drift(replace(as_is, changed=changed, job_time=job_time), policy, fleet, now)
+    needs = replace(as_is, changed=changed, job_time=job_time)
+    needs = _covering_drift(needs, policy, fleet, request, now)
     if any(claim.drifted for claim in obs.claims) and not needs.changed.drift_is_held:
         # The limits may be all that keeps Karpenter from replacing those nodes at once.
         needs = replace(needs, changed=pool)
@@ -263,11 +266,15 @@ def longer_expire_after(needs: Needs, request: Request, now: datetime) -> timede
     return longer
 
 
-def _covering_drift(needs: Needs, policy: Policy, fleet: Fleet, now: datetime) -> Needs:
+def _covering_drift(
+    needs: Needs, policy: Policy, fleet: Fleet, request: Request, now: datetime
+) -> Needs:
     """Return the needs with ``policy``, changed so that Drifted nodes are replaced in its windows.
 
     This does not depend on whether a node is Drifted today, because the next image drifts them all.
     """
+    if needs.current is not None and needs.current.name in request.leave_drift:
+        return replace(needs, policy=policy)
     pool = needs.pool
     disruption = pool.disruption
     budgets = drift_budgets_of(disruption)

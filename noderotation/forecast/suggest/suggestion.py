@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Any, Final
 
 from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.model.durations import format_manifest_duration
@@ -15,6 +15,7 @@ from hooks.rotation.policy.max_age import lowered_max_age
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity, is_retired
 from noderotation.forecast.check_report import PoolSchedule, Row, build_check_report
+from noderotation.forecast.expected_budgets import with_expected_refusal
 from noderotation.forecast.model.comparison.alone import build_alone
 from noderotation.forecast.model.comparison.comparison import Comparison
 from noderotation.forecast.model.comparison.pod_risks import (
@@ -131,6 +132,9 @@ def suggest(
     rotations to simulate.
     """
     cluster = replace(cluster, fleet=with_started_pods(cluster.fleet, now))
+    manifests = cluster.inputs.policy_manifests
+    leave_drift = {e["metadata"]["name"] for e in manifests if _turns_off_drift(e)}
+    request = replace(request, leave_drift=leave_drift)
     fleet = cluster.fleet
     active = cluster.as_if_active().fleet
     progress("Simulating the cluster as it is")
@@ -236,6 +240,11 @@ def suggest(
     )
 
 
+def _turns_off_drift(manifest: Mapping[str, Any]) -> bool:
+    spec = manifest.get("spec")
+    return isinstance(spec, dict) and spec.get("rotateDrifted") is False
+
+
 def _install_step(
     cluster: Snapshot, drafts: Sequence[Draft], request: Request, *, installs: bool
 ) -> Step | None:
@@ -261,6 +270,7 @@ def _applied(
         pool.name: replace(pool, disruption=budgets[pool.name].disruption)
         for pool in changed_pools(needs, drafts)
     }
+    pools = {name: with_expected_refusal(e, policies, pools.values()) for name, e in pools.items()}
     inputs = replace(
         cluster.inputs,
         policies=policies,
@@ -343,6 +353,14 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
         ],
         "The Pods of {} (limit of 0) move to other NodePools as their nodes become due. To move them"
         " sooner, use `noderotation rotate`.": [e for e, _ in new if is_retired(e.pool)],
+        "The policy of {} keeps rotateDrifted: false, so no new image is rolled out in the windows.": [
+            e for e, _ in new if e.current and e.current.name in request.leave_drift
+        ],
+        "The policy of {} keeps manageBudgets: false, so the disruption budgets are yours to write.": [
+            e
+            for e, policy in new
+            if policy.releases_budgets and (policy.rotate_drifted or policy.move_first)
+        ],
         "Consider strategy: MoveFirst for {}. It can go back if Pods fail on a new node.": [
             e for e, policy in new if not (policy.move_first or policy.recreate)
         ],

@@ -53,7 +53,7 @@ def manifest_of(policy: Policy, stored: Policy | None = None) -> Fields:
 
 
 def with_inert_parts(manifest: Fields, original: Mapping[str, Any]) -> Fields:
-    """Return the manifest with the disabled sections, the labels and the annotations of ``original``.
+    """Return the manifest with the disabled settings, the labels and the annotations of ``original``.
 
     A copy under another name gets no labels or annotations, because Helm or Argo CD would take it for theirs.
     """
@@ -61,6 +61,10 @@ def with_inert_parts(manifest: Fields, original: Mapping[str, Any]) -> Fields:
     for key in ("jobs", "prePull"):
         if (section := original["spec"].get(key)) and spec.get(key, _OFF) == _OFF:
             spec[key] = section | _OFF if key == "prePull" else section
+    # Without these fields, the next run would turn the settings on.
+    for key in ("rotateDrifted", "manageBudgets"):
+        if original["spec"].get(key) is False:
+            spec.setdefault(key, False)
     for key in ("labels", "annotations"):
         written = original["metadata"].get(key)
         if isinstance(written, dict) and original["metadata"]["name"] == metadata["name"]:
