@@ -384,6 +384,7 @@ COMPOSITE_CONTROLLER: Final = "rotation-policy"
 DRAIN_CONTROLLER: Final = "graceful-drain"
 WEBHOOK_CONFIGURATION: Final = "graceful-drain"
 WEBHOOK: Final = "eviction.graceful-drain.stonal.com"
+NAMESPACE_NAME_LABEL: Final = "kubernetes.io/metadata.name"
 UNPROTECTED_NAMESPACES: Final = ("kube-system", NAMESPACE)
 """The namespaces for which the shipped ValidatingWebhookConfiguration does not call the webhook."""
 DRAIN_CONFIG_MAP: Final = "noderotation-drain"

@@ -61,6 +61,10 @@ RIGHTS = {
     ("cluster", HOOKS_DRAIN, "", "pods"): ["list"],
     ("cluster", HOOKS_DRAIN, "", "nodes"): ["get"],
     ("cluster", HOOKS_DRAIN, "apps", "deployments"): ["get", "patch"],
+    ("cluster", HOOKS_DRAIN, "admissionregistration.k8s.io", "validatingwebhookconfigurations"): [
+        "get"
+    ],
+    ("cluster", HOOKS_DRAIN, "", "namespaces"): ["get"],
     ("cluster", HOOKS_DRAIN, "events.k8s.io", "events"): ["create"],
 }
 
@@ -107,7 +111,10 @@ def test_the_rights_are_those_of_the_table() -> None:
 def test_each_rule_stands_for_one_resource_and_says_who_uses_it() -> None:
     rules = [rule for thing in DRAIN for rule in thing.get("rules", [])]
     rules = [rule for rule in rules if "resources" in rule]
-    assert [sorted(rule) for rule in rules] == [["apiGroups", "resources", "verbs"]] * len(RIGHTS)
+    named = [rule["resourceNames"] for rule in rules if "resourceNames" in rule]
+    assert named == [[names.WEBHOOK_CONFIGURATION]]
+    keys = [sorted(rule.keys() - {"resourceNames"}) for rule in rules]
+    assert keys == [["apiGroups", "resources", "verbs"]] * len(RIGHTS)
     assert all(len(rule["apiGroups"]) == len(rule["resources"]) == 1 for rule in rules)
     assert [line[:2] for line in who_uses("drain")] == ["# "] * len(RIGHTS)
 
@@ -340,4 +347,9 @@ def test_the_rights_of_the_drain_are_those_that_its_verbs_need() -> None:
 
 def test_each_server_is_granted_what_it_names_and_no_more() -> None:
     assert needed("admission/eviction.py", "admission/reading.py") == granted(EVICTION)
-    assert needed("sync/deployment.py") == granted(HOOKS_DRAIN)
+    # Rotations read the webhook's namespaceSelector in hooks/cluster/reader.py.
+    for_rotations = {
+        ("get", "admissionregistration.k8s.io", "validatingwebhookconfigurations"),
+        ("get", "", "namespaces"),
+    }
+    assert needed("sync/deployment.py") | for_rotations == granted(HOOKS_DRAIN)

@@ -159,9 +159,6 @@ drain:
   enabledAnnotation: ""
   # A label selector that restricts the graceful drain to some namespaces, for example {matchLabels: {team:
   # shop}}. If empty, all namespaces are selected. kube-system and node-rotation-system are always excluded.
-  # The hook server does not read this selector. If a single-replica Deployment outside the selected namespaces
-  # has a PDB that never allows an eviction, its node is still rotated, and that PDB blocks the drain. To avoid
-  # that, set enabledAnnotation too, and annotate only Deployments in the selected namespaces.
   namespaceSelector: {}
   # If true, a drain also keeps one Pod of a Deployment with several replicas, until another Pod is available
   # on a node that is not being drained.

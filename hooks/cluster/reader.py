@@ -45,6 +45,10 @@ from hooks.protocol.core import (
     parse_pod,
     parse_pod_leniently,
 )
+from hooks.protocol.drain_settings import (
+    parse_namespace_labels,
+    parse_namespace_selector,
+)
 from hooks.protocol.karpenter import parse_listed_nodeclaim, parse_nodeclaim, parse_nodepool
 from hooks.protocol.pod_events import parse_pod_events
 from hooks.protocol.policy import parse_policy
@@ -294,6 +298,8 @@ class ApiReader:
         # Without its DecoratorController, the graceful drain is not installed.
         if self._get_optional(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is None:
             return False
+        if not self._is_webhook_called_for(namespace):
+            return False
         obj = (
             self._get_optional(resources.DEPLOYMENTS, deployment, namespace) if deployment else None
         )
@@ -304,6 +310,20 @@ class ApiReader:
         terms = DrainContext(LONG_AGO, DEFAULT_TIMEOUT, self.enabled_annotation)
         verdict = preview_eviction(parsed, terms, partial(self.is_single_node_claim, namespace))
         return verdict.answer is Answer.DENY
+
+    def _is_webhook_called_for(self, namespace: str) -> bool:
+        """Return whether the webhook's selector matches the namespace, or True if that is unknown."""
+        name = names.WEBHOOK_CONFIGURATION
+        stored = self._get_optional(resources.WEBHOOK_CONFIGURATIONS, name)
+        selector = parse_optional(parse_namespace_selector, f"the webhook {name}", stored)
+        if selector is None:
+            return True
+        keys = (*dict(selector.match_labels), *(each.key for each in selector.match_expressions))
+        labels: dict[str, str] | None = {}
+        if any(key != names.NAMESPACE_NAME_LABEL for key in keys):
+            stored = self._get_optional(resources.NAMESPACES, namespace)
+            labels = parse_optional(parse_namespace_labels, f"Namespace {namespace}", stored)
+        return labels is None or matches(selector, labels | {names.NAMESPACE_NAME_LABEL: namespace})
 
     def eviction_denial(self, pod: Pod) -> str:
         """Return why the API server denies a dry run of the Pod's eviction, or "" if it does not."""

@@ -76,6 +76,10 @@ NODEINVENTORIES: Final = Resource(POLICIES, "nodeinventories")
 DECORATORCONTROLLERS: Final = Resource(
     "/apis/metacontroller.k8s.io/v1alpha1", "decoratorcontrollers"
 )
+NAMESPACES: Final = Resource("/api/v1", "namespaces")
+WEBHOOK_CONFIGURATIONS: Final = Resource(
+    "/apis/admissionregistration.k8s.io/v1", "validatingwebhookconfigurations"
+)
 UNFINISHED: Final = "status.phase!=Succeeded,status.phase!=Failed"
 """The field selector for the Pods that have not finished."""
 

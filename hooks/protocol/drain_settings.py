@@ -1,4 +1,4 @@
-"""Parsing of the objects that configure the eviction webhook, for a forecast of what it protects."""
+"""Parsing of the objects that configure the eviction webhook, to find out what it protects."""
 
 from __future__ import annotations
 
@@ -21,6 +21,12 @@ class _Configuration(TypedDict, total=False):
     webhooks: list[_Webhook] | None
 
 
+class _Namespace(TypedDict, total=False):
+    labels: Annotated[
+        dict[str, str] | None, Field(validation_alias=AliasPath("metadata", "labels"))
+    ]
+
+
 class _Variable(TypedDict, total=False):
     name: str
     value: str
@@ -37,6 +43,11 @@ def parse_namespace_selector(value: object) -> Selector | None:
     """Return the namespaceSelector of a ValidatingWebhookConfiguration, or None if it has no webhook."""
     webhooks = from_object(_Configuration, value).get("webhooks")
     return placement.selector(webhooks[0].get("namespaceSelector") or {}) if webhooks else None
+
+
+def parse_namespace_labels(value: object) -> dict[str, str]:
+    """Return the labels of a Namespace."""
+    return from_object(_Namespace, value).get("labels") or {}
 
 
 def parse_literal_env(value: object) -> dict[str, str]:

@@ -130,6 +130,15 @@ rules:
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get, patch]
+  # The hook server reads the webhook's namespaceSelector, to find out whether a rotation can rely on a restart.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingwebhookconfigurations]
+    resourceNames: [graceful-drain]
+    verbs: [get]
+  # If that selector has labels, the hook server reads those of the Deployment's namespace.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
   # The hook server creates an Event in the Deployment's namespace when a rollout ends. The hook server also
   # creates the GracefulDrainTriggered Event if the webhook failed to create it.
   - apiGroups: [events.k8s.io]

@@ -21,9 +21,6 @@ MAX_OBJECTS: Final = 500
 COMPOSITECONTROLLERS: Final = Resource(
     resources.DECORATORCONTROLLERS.group_path, "compositecontrollers"
 )
-_WEBHOOKS: Final = Resource(
-    "/apis/admissionregistration.k8s.io/v1", "validatingwebhookconfigurations"
-)
 _BINDINGS: Final = Resource("/apis/rbac.authorization.k8s.io/v1", "clusterrolebindings")
 _METACONTROLLER_LABELS: Final = (
     f"{names.APP_NAME_LABEL} in ({','.join(names.METACONTROLLER_APP_NAMES)})"
@@ -56,7 +53,9 @@ class Installation:
     @lazy
     def webhook_configuration(self) -> Json | None:
         """The ValidatingWebhookConfiguration of the graceful drain, or None if it does not exist."""
-        return find(self.client, _WEBHOOKS.object_path(names.WEBHOOK_CONFIGURATION))
+        return find(
+            self.client, resources.WEBHOOK_CONFIGURATIONS.object_path(names.WEBHOOK_CONFIGURATION)
+        )
 
     @property
     def has_graceful_drain(self) -> bool:

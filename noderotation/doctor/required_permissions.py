@@ -71,7 +71,17 @@ HOOK_SERVER: Final = (
     *_rule("get", _METACONTROLLER, "decoratorcontrollers", name=names.DRAIN_CONTROLLER),
     *_rule("create list", "events.k8s.io", "events", names.EVENT_NAMESPACE),
 )
+_WEBHOOK_SCOPE: Final = (
+    *_rule(
+        "get",
+        "admissionregistration.k8s.io",
+        "validatingwebhookconfigurations",
+        name=names.WEBHOOK_CONFIGURATION,
+    ),
+    *_rule("get", "", "namespaces"),
+)
 HOOK_SERVER_FOR_DRAIN: Final = (
+    *_WEBHOOK_SCOPE,
     *_rule("list", "", "pods"),
     *_rule("get", "", "nodes"),
     *_rule("get patch", "apps", "deployments"),
@@ -112,6 +122,7 @@ OPTIONAL: Final = frozenset(
     (
         *_HISTORY,
         *_STARTUP,
+        *_WEBHOOK_SCOPE,
         *_rule("patch", "", "pods"),
         *_rule("list", "autoscaling", "horizontalpodautoscalers"),
         *_rule("list", "", "services"),

@@ -47,10 +47,8 @@ KINDS: Final = {
 }
 _RESOURCES: Final = KINDS | {
     "ConfigMap": resources.Resource("/api/v1", "configmaps"),
-    "Namespace": resources.Resource("/api/v1", "namespaces"),
-    WEBHOOKS: resources.Resource(
-        "/apis/admissionregistration.k8s.io/v1", "validatingwebhookconfigurations"
-    ),
+    "Namespace": resources.NAMESPACES,
+    WEBHOOKS: resources.WEBHOOK_CONFIGURATIONS,
 }
 """``KINDS``, and the kinds that are read only if the graceful drain is installed."""
 REQUIRED_KINDS: Final = frozenset({names.POLICY_KIND, "NodePool", "NodeClaim"})

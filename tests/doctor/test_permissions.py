@@ -66,6 +66,7 @@ def test_the_list_matches_the_manifests(
 def test_every_optional_permission_is_in_the_list() -> None:
     assert {
         *required.HOOK_SERVER,
+        *required.HOOK_SERVER_FOR_DRAIN,
         *required.EVICTION_SERVER,
         *required.METACONTROLLER,
     } >= required.OPTIONAL

@@ -88,3 +88,26 @@ def test_a_volume_that_is_in_use_on_two_nodes_is_no_obstacle() -> None:
     assert app.denied("ab") == "a"
     del app.live.objects["pods"]["default/b"]
     assert not app.allows("a")
+
+
+@pytest.mark.parametrize(
+    ("selector", "is_rolled"),
+    [
+        ({}, True),
+        ({"matchLabels": {"team": "shop"}}, True),
+        ({"matchLabels": {"team": "search"}}, False),
+        ({"matchLabels": {"kubernetes.io/metadata.name": "default"}}, True),
+        ({"matchLabels": {"kubernetes.io/metadata.name": "other"}}, False),
+    ],
+)
+def test_a_rotation_expects_no_rollout_in_a_namespace_that_the_webhook_skips(
+    selector: object, is_rolled: bool
+) -> None:
+    app = Replicas("n1")
+    app.live.objects["decoratorcontrollers"][names.DRAIN_CONTROLLER] = {}
+    configuration = {"webhooks": [{"namespaceSelector": selector}]}
+    app.live.objects["validatingwebhookconfigurations"] = {
+        names.WEBHOOK_CONFIGURATION: configuration
+    }
+    app.live.objects["namespaces"] = {"default": {"metadata": {"labels": {"team": "shop"}}}}
+    assert ApiReader(app.live.api, names.NAMESPACE).is_rolled("default", "single") == is_rolled

@@ -15,10 +15,9 @@ from hooks.drain.rollout import Obstacle, find_obstacle
 from hooks.drain.tracking import timeout_of
 from hooks.rotation.model.selectors import Requirement, Selector, matches
 
-_NAME_LABEL: Final = "kubernetes.io/metadata.name"
 _DEFAULT_TERMS: Final = DrainContext(LONG_AGO, DEFAULT_TIMEOUT)
 _DEFAULT_SELECTOR: Final = Selector(
-    (), (Requirement(_NAME_LABEL, "NotIn", names.UNPROTECTED_NAMESPACES),)
+    (), (Requirement(names.NAMESPACE_NAME_LABEL, "NotIn", names.UNPROTECTED_NAMESPACES),)
 )
 
 
@@ -51,7 +50,7 @@ class DrainRules:
     def needs_namespaces(self) -> bool:
         """Whether the webhook selects namespaces by more than their names."""
         keys = (each.key for each in self.selector.match_expressions)
-        return not {*keys, *dict(self.selector.match_labels)} <= {_NAME_LABEL}
+        return not {*keys, *dict(self.selector.match_labels)} <= {names.NAMESPACE_NAME_LABEL}
 
     def keeping_last_replica(self) -> DrainRules:
         """Return the same rules with ``protectLastReplica`` on."""
@@ -69,7 +68,7 @@ class DrainRules:
         """
         if self.needs_namespaces and namespace not in self.namespace_labels:
             return Protection(why_not="the input lacks the Namespace", lacks="namespaces")
-        labels = {**self.namespace_labels.get(namespace, {}), _NAME_LABEL: namespace}
+        labels = {**self.namespace_labels.get(namespace, {}), names.NAMESPACE_NAME_LABEL: namespace}
         if not matches(self.selector, labels):
             return Protection(why_not="the webhook is not called for the namespace")
         if deployment is None:
