@@ -433,13 +433,17 @@ def test_the_wait_for_a_return_names_the_image_on_which_the_pod_fails(
 UNJOINED = replace(ROTATION, claim="", workloads=(), successor="")
 
 
-def test_the_pods_that_wait_for_a_node_that_never_joins_are_listed() -> None:
+@pytest.mark.parametrize(("since", "down"), [("-1h", [WEB.title]), ("-100h", [])])
+def test_the_pods_that_wait_for_a_node_that_never_joins_are_listed(
+    since: str, down: list[str]
+) -> None:
     waiting = web("")
-    waiting["status"] = {"phase": "Pending"}
-    waiting["metadata"]["creationTimestamp"] = at("-1h")
+    unschedulable = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
+    waiting["status"] = {"phase": "Pending", "conditions": [unschedulable]}
+    waiting["metadata"]["creationTimestamp"] = at(since)
     found = present(halt(UNJOINED, node_failed=True), OLD, deployment("web"), waiting)
-    assert found.titles(Condition.DOWN) == [WEB.title]
-    assert found.step.action is Action.PIN_IMAGE
+    assert found.titles(Condition.DOWN) == down
+    assert found.step.text.startswith("Pin the image")
 
 
 def test_nobody_is_sent_to_the_pods_of_a_node_that_never_joined() -> None:

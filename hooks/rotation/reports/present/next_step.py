@@ -40,7 +40,8 @@ def steps_after_failures(
         return
     yield from _ways_back(view, down)
     if halt is not None:
-        yield _after_halt(view, halt, states)
+        # Pods that wait for a node which never joins show nothing about the cause.
+        yield _after_halt(view, halt, () if halt.has_unjoined_nodes else states)
         return
     moving = [each.workload for _, move in moves_in_progress(view) for each in move.workloads]
     attended = _among(states, moving)

@@ -65,7 +65,9 @@ def _waiting_for_a_node(view: View) -> list[Workload]:
     if failures is not None and failures.has_unjoined_nodes:
         with suppress(ReadError):
             pods = view.failures_reader.unscheduled_pods(None, Selector(), _MAX_UNSCHEDULED)
-            return list(workloads_of_pods(reschedulable_pods(pods)))
+            # A Pod that was Pending long before the failure has another problem.
+            recent = (pod for pod in pods if pod.is_newer(failures.move.started - DAY))
+            return list(workloads_of_pods(reschedulable_pods(recent)))
     return []
 
 
