@@ -129,7 +129,7 @@ class _Night:
         """End the wait with the command, and verify that the node is rotated and no Deployment was down."""
         scene = self._scene
         (claim,) = self.world.claims()
-        ran = run_command(scene.plane, "resume", scene.name)
+        ran = run_command(scene.plane, "resume", scene.name, "--output=json")
         assert (ran.status, RETURNS in ran.output) == (0, True), ran.output
 
         def is_rotated() -> bool:
