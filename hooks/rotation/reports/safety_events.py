@@ -81,8 +81,10 @@ def verification_event(
 def failed_verification_event(pool: Pool, failures: FailedRotations, now: datetime) -> EmitEvent:
     """Return the Warning that a rotation has failed verification."""
     advice = "Check the new node and its Pods."
-    if failures.has_unjoined_nodes:
-        advice = "Check the conditions of the new NodeClaims, and the boot logs of their machines."
+    if failures.has_unjoined_nodes or (failures.move.new is None and not failures.move.successor):
+        advice = (
+            "Check whether Karpenter has launched a node, and why it has not joined the cluster."
+        )
     note = f"{describe_failure(failures)} {advice}"
     return verification_event(pool, failures.move, names.VERIFICATION_HAS_FAILED, note, now)
 
