@@ -208,5 +208,5 @@ def _last_rollback(pool: Pool, claim: Claim) -> Failure:
                 f" `noderotation suggest --recreate {pool.name}`."
             )
         return Failure(FailureKind.NO_NEW_NODE, at, cause)
-    cause = "The NodeClaim's Events name the cause, such as a rejected placeholder Pod."
+    cause = "The NodeClaim's Events name the cause, such as a rejected placeholder Pod or a stopped move."
     return Failure(FailureKind.ROTATION_FAILED, at, cause)
