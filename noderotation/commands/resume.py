@@ -1,6 +1,6 @@
 """``noderotation resume`` lets a NodePool rotate again after a halt, a return or another failure.
 
-The command only removes annotations from the NodePool. The hook server sees the change in its next sync.
+The command only removes records from the NodePool's annotations. The hook server sees that in its next sync.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.lane import lane_key
-from hooks.rotation.model.moves import Return
+from hooks.rotation.model.moves import Return, Returns
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedTime
@@ -29,9 +29,11 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of
+from hooks.rotation.state.records import to_annotation
 from noderotation.console import print_note, print_result
 from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
+from noderotation.forecast.kept_nodes import describe_kept_node, kept_after_releases
 from noderotation.forecast.wording import local, named
 from noderotation.inputs.access import Access
 from noderotation.output.pause import describe_end
@@ -63,10 +65,20 @@ class Resumption:
     """The moves that went back, and whose nodes and workloads no longer wait for a later window."""
     returning: tuple[Return, ...] = ()
     """The moves that are still going back. The hook server records these again."""
+    kept: tuple[Return, ...] = ()
+    """The entries that protect an old node after a release in mid-move. They stop no rotation."""
     freeze: ParsedTime = None
     """The end of a user's pause that is in effect."""
     suspended_by: str | None = None
     """The name of the NodePool's RotationPolicy, if that is suspended."""
+
+    @property
+    def changes(self) -> dict[str, str | None]:
+        """The new values of the NodePool's annotations. None removes an annotation."""
+        changes: dict[str, str | None] = dict.fromkeys(self.annotations)
+        if self.returns and self.kept:
+            changes[names.RETURNS] = to_annotation(Returns(self.kept))
+        return changes
 
 
 @click.command(name="resume")
@@ -101,12 +113,12 @@ def command(
     resumption = Resumption()
     with access.connect() as cluster:
 
-        def removals(nodepool: Json) -> dict[str, None]:
+        def changes(nodepool: Json) -> dict[str, str | None]:
             nonlocal resumption
             resumption = _plan(cluster, nodepool, skip_verification=skip_verification)
-            return {} if dry_run else dict.fromkeys(resumption.annotations)
+            return {} if dry_run else resumption.changes
 
-        cluster.annotate_nodepool(pool, removals)
+        cluster.annotate_nodepool(pool, changes)
     result: dict[str, object] = {
         "nodePool": pool,
         "dryRun": dry_run,
@@ -146,9 +158,11 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
         causes[names.WATCHED] = f"Pods that were moved from NodeClaim {claims} were failing."
     causes |= {key: f"The annotation {key} was invalid." for key, _ in pool.invalid_records}
     keys = {*causes, names.VERIFICATION_FAILED, names.LAST_VERIFIED} if causes else set()
-    returning = tuple(each for each in pool.returns.moves if _is_in_progress(pool, each))
-    returns = tuple(each for each in pool.returns.moves if each not in returning)
-    if returns:
+    kept = kept_after_releases(pool)
+    went_back = [each for each in pool.returns.moves if each not in kept]
+    returning = tuple(each for each in went_back if _is_in_progress(pool, each))
+    returns = tuple(each for each in went_back if each not in returning)
+    if returns and not kept:
         keys.add(names.RETURNS)
     pending = {
         lane_key(lane.number, names.VERIFYING): record.claim
@@ -167,6 +181,7 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
         pending=() if skipped else tuple(pending.values()),
         returns=returns,
         returning=returning,
+        kept=kept,
         freeze=pool.freeze if pool.is_frozen(datetime.now(UTC)) else None,
         suspended_by=_suspended_policy(cluster, pool),
     )
@@ -260,7 +275,8 @@ def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
         lines.append(_RETURNS_NOTE)
     elif resumption.annotations:
         lines.append(_CANARY_NOTE)
+    lines += map(describe_kept_node, resumption.kept)
     lines += remaining_stops
-    if not remaining_stops and not resumption.annotations:
+    if not remaining_stops and not resumption.changes:
         lines.append(f"If no rotation starts, `noderotation status {pool}` shows why.")
     return "\n".join(lines)

@@ -21,6 +21,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 from hooks.rotation.steps.move_end import NOT_FAILURES
+from noderotation.forecast.kept_nodes import describe_kept_node, kept_after_releases
 from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.engine.failing_moves import (
     expected_return,
@@ -179,9 +180,17 @@ def _recorded_failures(pool: Pool, claim: Claim) -> tuple[list[Failure], int]:
     # A retry changes the state, and keeps the count.
     rollbacks = claim.retry_count if isinstance(claim.retry_count, int) else 0
     if rollbacks or claim.state is ClaimState.FAILED:
-        failures.append(_last_rollback(pool, claim))
+        failures.append(_with_kept_node(_last_rollback(pool, claim), pool, claim))
         count += max(rollbacks, 1)
     return failures, count
+
+
+def _with_kept_node(failure: Failure, pool: Pool, claim: Claim) -> Failure:
+    """Return the failure with the reason why its node stays protected, if a release is that reason."""
+    for entry in kept_after_releases(pool):
+        if entry.claim == claim.name:
+            return failure._replace(cause=f"{describe_kept_node(entry)} {failure.cause}")
+    return failure
 
 
 def _last_rollback(pool: Pool, claim: Claim) -> Failure:
