@@ -25,6 +25,7 @@ from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import failure_pause
 from noderotation.console import print_result
@@ -45,7 +46,8 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
     """Roll back the rotations in progress in the NodePool POOL.
 
     A rotation can be rolled back until noderotation deletes the old NodeClaim, which starts the drain.
-    With the strategy MoveFirst, an abort also stops a move. Moved Pods that fail go back at once.
+    With the strategy MoveFirst, an abort also stops a move. Moved Pods that fail go back at once, and so
+    does the starting Pod of a workload that is down. That Pod has to start again, even if it was only slow.
     """
     with access.connect() as cluster:
         if claim is not None:
@@ -104,14 +106,18 @@ def _is_going_back(claim: Claim) -> bool:
 def _describe_abort(pool: str, claim: Claim) -> str:
     rotation = f"The rotation of NodeClaim {claim.name} in NodePool {pool}"
     if _is_going_back(claim):
+        cause = "a new Pod was not Ready in time"
+        if isinstance(claim.move, MoveState) and claim.move.stop_reason == Reason.ABORTED:
+            cause = "a user has aborted it"
         return (
-            f"{rotation} is already going back, because a new Pod was not Ready in time. noderotation"
+            f"{rotation} is already going back, because {cause}. noderotation"
             f" finishes sending the failed Pods back to Node {claim.node_name}, and keeps that Node."
         )
     if claim.move is not None:
         return (
             f"{rotation} will be rolled back. noderotation evicts no further Pod from Node"
-            f" {claim.node_name}, and uncordons it. Moved Pods that are failing go back at once."
+            f" {claim.node_name}, and uncordons it. Moved Pods that are failing go back at once,"
+            " and so does the starting Pod of a workload that is down, which then has to start again."
             " The Node stays protected until each moved Pod is healthy or back."
         )
     return f"{rotation} will be rolled back."

@@ -183,3 +183,14 @@ def test_of_several_lanes_one_is_aborted_or_all_that_can_be(
 def test_the_name_of_a_node_stands_for_its_nodeclaim(server: StandIn, run: Run, flag: str) -> None:
     assert run("abort", "api", flag, "node-of-api-1").exit_code == 0
     assert annotations_of(server, POOL)["noderotation.io/abort"] == "api-1"
+
+
+def test_it_warns_that_a_starting_pod_is_restarted(server: StandIn, run: Run) -> None:
+    annotations_of(server, POOL).update(ours(active_rotation_state="draining", moves_first="true"))
+    move = MoveState(datetime.fromisoformat(DELETED), "new")
+    server.put(CLAIMS, claim("api-1", ours(state="moving", move=to_annotation(move))))
+    assert "starting Pod of a workload that is down" in " ".join(run("abort", "api").stdout.split())
+
+    aborted = replace(move, returned=move.started, stop_reason="Aborted")
+    server.put(CLAIMS, claim("api-1", ours(state="moving", move=to_annotation(aborted))))
+    assert "because a user has aborted it" in " ".join(run("abort", "api").stdout.split())
