@@ -168,6 +168,22 @@ def test_a_node_that_is_deleted_during_a_return_keeps_the_cause() -> None:
     assert record.message.endswith("an attempt to rotate the node. The Pod crashed.")
 
 
+def test_a_last_chance_is_not_said_to_precede_an_expiry(tmp_path: Path) -> None:
+    # The drift deadline also gives a node its last chance, weeks before the node expires.
+    with moving("5s") as (stage, driver, claim):
+        driver.gone(claim)
+        stage.pause(30)
+        assert records_of(stage, claim)
+        (record,) = stage.api.find(names.RECORD_KIND)
+        forced = record | {"spec": record["spec"] | {"lastChance": True}}
+        items = [forced, *stage.api.find(names.INVENTORY_KIND)]
+    dump = tmp_path / "history.json"
+    dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    arguments = ["history", str(dump), f"--at={stage.now().isoformat()}"]
+    text = CliRunner().invoke(group, arguments).stdout
+    assert "1 drained despite a risk to Pods (last chance)" in text
+
+
 def test_a_round_that_is_followed_by_another_says_so() -> None:
     ledger = Ledger("api", at(0))
     decision = Decision(Step.NEXT_ROUND, Reason.SURGE_PENDING, claim=CLAIM.name)

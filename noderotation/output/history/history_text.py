@@ -106,7 +106,7 @@ def _summary(history: History) -> Iterator[str]:
         "drained without a new node (forceful fallback)": sum(
             r.mode == "Fallback" for r in rotated
         ),
-        "rotated just before expiry, despite a risk to Pods": sum(r.last_chance for r in rotated),
+        "drained despite a risk to Pods (last chance)": sum(r.last_chance for r in rotated),
     }
     if any(unusual.values()):
         yield f"Of the rotated nodes: {', '.join(f'{n:,} {text}' for text, n in unusual.items() if n)}."
