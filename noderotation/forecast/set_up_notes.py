@@ -6,10 +6,13 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks import names
 from hooks.rotation.disruption.budgets import stops_karpenter
+from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.shares import EVERYTHING
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.unrotatable import is_retired
 from noderotation.forecast.inputs import Note
@@ -24,6 +27,7 @@ def set_up_notes(fleet: Fleet, shown: Sequence[Pool], now: datetime) -> list[Not
     """Return the notes that concern the ``shown`` NodePools."""
     unused = (Note(text, topic=UNUSED_POLICY) for text in unused_policies(fleet, shown))
     others = (
+        *_invalid_reservations(shown),
         *_budgets_that_stop_only_karpenter(fleet, shown, now),
         *missing_reserves(fleet, shown),
     )
@@ -46,6 +50,18 @@ def unused_policies(fleet: Fleet, shown: Sequence[Pool]) -> Iterator[str]:
             f"No NodePool is selected by {named('RotationPolicy', unused)}. Compare its nodePoolSelector"
             " with the NodePools' own labels."
         )
+
+
+def _invalid_reservations(shown: Sequence[Pool]) -> Iterator[str]:
+    # The nodes that wait for such a lane are only said to share a workload with it.
+    for pool in shown:
+        for lane in pool.lanes:
+            if lane.anchor is not None and EVERYTHING in lane.workloads:
+                yield (
+                    f"The annotation {lane_key(lane.number, names.WORKLOADS)} of NodePool {pool.name} is"
+                    " invalid, so every node counts as sharing a workload with NodeClaim"
+                    f" {lane.anchor}. That ends by itself after this rotation and its cooldown."
+                )
 
 
 def _budgets_that_stop_only_karpenter(
