@@ -220,7 +220,7 @@ WAITED_ATTEMPT: Final = PREFIX + "waited-attempt"
 For example, the attempt waited for a canary or for a degraded workload. Its timeout is not a failure.
 """
 FAILURE_CAUSE: Final = PREFIX + "failure-cause"
-"""Why the new node of an attempt that timed out could not take Pods. It stays until the next attempt."""
+"""Why an attempt's new node could not take Pods, or why its move stopped. It stays until the next attempt."""
 MOVED_IN_VAIN: Final = PREFIX + "moved-in-vain"
 """``true`` if the failed attempt had moved Pods, and kept its successor. The next window retries it."""
 

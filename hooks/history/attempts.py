@@ -16,7 +16,7 @@ from hooks.history.model import Attempt, Outcome, Successor
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.lane import Lane, Mode, lane_key
-from hooks.rotation.model.moves import MoveState, Return
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
@@ -50,8 +50,6 @@ _STEPS_THAT_KEEP_THE_NODE: Final = frozenset(
 _ROUND_ENDED: Final = (
     "The new node had no room for more Pods. The rotation continued with another round."
 )
-ABORTED: Final = "A user aborted the rotation."
-"""The first sentence of the record of a move whose Pods went back because of an abort."""
 _WITHOUT_DETAILS: Final = {
     Outcome.FAILED: "The attempt failed and was rolled back. The cause was not recorded.",
     Outcome.CANCELLED: "The attempt was cancelled. The cause was not recorded.",
@@ -87,7 +85,7 @@ def current_attempt(
     )
     if claim.move is not None:
         attempt = replace(attempt, mode=_MOVE_FIRST)
-    attempt = with_return(attempt, pool.returns.of_claim(claim.name), NEVER, claim)
+    attempt = with_return(attempt, pool.returns.of_claim(claim.name), NEVER)
     new = next((other for other in claims.values() if other.name == claim.surge_claim), None)
     if new is None and attempt.successor is not None and claim.surge_claim:
         # The successor is in another NodePool.
@@ -97,25 +95,13 @@ def current_attempt(
     return replace(attempt, successor=Successor(new.name, new.node_name, new.revision.image))
 
 
-def with_return(
-    attempt: Attempt, returns: Iterable[Return], before: datetime, claim: Claim | None
-) -> Attempt:
+def with_return(attempt: Attempt, returns: Iterable[Return], before: datetime) -> Attempt:
     """Return the attempt with its return, if its node had one between its start and ``before``."""
     for each in returns:
         if attempt.started_at < each.at <= before:
-            cause = f"{ABORTED} {each.cause}" if _is_after_abort(each, claim) else each.cause
-            return replace(
-                attempt, mode=_MOVE_FIRST, returned_at=each.at, return_cause=cause[:MAX_MESSAGE]
-            )
+            cause = each.cause[:MAX_MESSAGE]
+            return replace(attempt, mode=_MOVE_FIRST, returned_at=each.at, return_cause=cause)
     return attempt
-
-
-def _is_after_abort(entry: Return, claim: Claim | None) -> bool:
-    """Return whether the NodeClaim shows that its move was aborted before it went back."""
-    move = None if claim is None else claim.move
-    if not isinstance(move, MoveState) or move.stop_reason != Reason.ABORTED:
-        return False
-    return move.stopped is not None and move.stopped <= entry.at
 
 
 def attempt_of_lane(lane: Lane, started: datetime, policy: Policy | None) -> Attempt:

@@ -96,9 +96,7 @@ def with_returns(node: TrackedNode, returns: Sequence[Return], claim: Claim | No
     known = (
         attempt
         if attempt.returned_at
-        else attempts.with_return(
-            attempt, returns, following.started_at if following else latest, claim
-        )
+        else attempts.with_return(attempt, returns, following.started_at if following else latest)
         for attempt, following in zip_longest(node.attempts, node.attempts[1:])
     )
     return replace(node, attempts=tuple(known))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -62,7 +63,11 @@ def test_a_rotation_that_moves_the_pods_has_that_mode() -> None:
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("command", "outcome", "cause"),
-    [("abort", "Failed", "abort"), ("pause", "Cancelled", "paused")],
+    [
+        ("abort", "Failed", "A user aborted the rotation"),
+        ("pause", "Cancelled", "stopped moving the Pods and keeps the old node, because .*paused"),
+    ],
+    ids=["abort", "pause"],
 )
 def test_a_move_that_is_stopped_is_recorded_with_its_cause(
     command: str, outcome: str, cause: str
@@ -75,8 +80,9 @@ def test_a_move_that_is_stopped_is_recorded_with_its_cause(
         stage.pause(120)
         record = records_of(stage, claim)[0]
     assert (record["outcome"], record["mode"]) == (outcome, "MoveFirst")
-    assert "stopped moving the Pods" in record["message"]
-    assert cause in record["message"]
+    assert re.search(cause, record["message"])
+    # The workload's only Pod is still starting, so only an abort sends it back.
+    assert ("returnedAt" in record["times"]) is (command == "abort")
 
 
 @pytest.mark.long

@@ -93,7 +93,8 @@ def end_move(rotation: GovernedRotation) -> Decision:
     elif reason in NOT_FAILURES:
         ending = postpone_attempt(rotation, reason, text, needs_successor=False)
     else:
-        ending = fail_attempt(rotation, Step.END_MOVE, reason, text, cleanup)
+        why = f"The move stopped, because {cause}"
+        ending = fail_attempt(rotation, Step.END_MOVE, reason, text, cleanup, cause=why)
     annotations = dict(ending.annotations)
     if _leaves_pods_to_verify(claim.move, reason):
         # The verification has not begun yet if a user or an earlier release has removed the decision.

@@ -15,6 +15,7 @@ from hooks.rotation.model.blame import Witness, blame
 from hooks.rotation.model.decision import Decision, LogLine, Step
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.nodes import ABORTED_BY_USER
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import UndoRestarts, UnprotectNode, Write
@@ -75,12 +76,15 @@ def go_back(rotation: MovingRotation) -> Decision:
         late = [each for each in workloads if each.record.has_failed]
         stranded = describe_stranded_pod(rotation.reader, late, rotation.pods_to_detach)
         failure = describe_failure(rotation.reader, late, _new_image(rotation), stranded)
+        cause = f"{describe_outages(workloads, now)} {failure}".lstrip()
+        if move.stop_reason == Reason.ABORTED:
+            cause = f"{ABORTED_BY_USER}. {cause}"
         # The successor then stays protected, or consolidation would put those Pods back on the broken node.
         is_refuge = _has_taken_dead_pods(rotation)
         move = replace(
             move,
             returned=now.replace(microsecond=0),
-            cause=f"{describe_outages(workloads, now)} {failure}".lstrip(),
+            cause=cause,
             has_faulty_successor=not is_refuge and _should_close_successor(rotation, late),
             has_settled_pods=is_refuge or _has_settled_pods(rotation),
         )

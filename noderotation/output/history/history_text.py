@@ -9,10 +9,10 @@ from statistics import median_low
 from typing import Final
 
 from hooks import names
-from hooks.history.attempts import ABORTED
 from hooks.history.endings import NODEPOOL_DELETED, UNUSED_SUCCESSOR
 from hooks.history.model import Outcome, RotationRecord
 from hooks.history.records import describe_forced_pods
+from hooks.rotation.model.nodes import ABORTED_BY_USER
 from noderotation.forecast.history.age_causes import cause_in, describe_blocker
 from noderotation.forecast.history.incidents import summarize_incidents
 from noderotation.forecast.history.outcomes import describe_counts
@@ -163,7 +163,7 @@ def _problem(record: RotationRecord, history: History) -> Entry:
         )
     noun = _PROBLEMS[record.outcome]
     if record.outcome is Outcome.FAILED and record.times.returned_at is not None:
-        noun = "aborted attempt" if record.message.startswith(ABORTED) else "return"
+        noun = "aborted attempt" if record.message.startswith(ABORTED_BY_USER) else "return"
     return Entry(noun, summary, detail, [*_cells(record, history)[:5], afterwards])
 
 

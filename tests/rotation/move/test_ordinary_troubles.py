@@ -254,6 +254,7 @@ def test_an_abort_sends_a_database_back_at_once_that_is_only_starting() -> None:
     run = night(DATABASE, BAD_IMAGE, at(HOUR + 4 * MINUTE, abort))
     assert hosts(run, "db") == old_nodes(run)
     assert seconds_down(run) < 4 * 60
+    assert "A user aborted the rotation" in run.messages("MoveReturned")[0]
 
 
 def test_an_abort_lets_a_replica_start_while_another_one_serves() -> None:

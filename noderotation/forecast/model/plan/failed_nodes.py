@@ -196,9 +196,7 @@ def _with_kept_node(failure: Failure, pool: Pool, claim: Claim) -> Failure:
 def _last_rollback(pool: Pool, claim: Claim) -> Failure:
     at = claim.failed_at if isinstance(claim.failed_at, datetime) else None
     if claim.failure_cause:
-        # A move that a user has aborted is reported like any other stopped move.
-        is_stopped_move = claim.was_aborted and claim.moved_in_vain
-        kind = FailureKind.MOVE_STOPPED if is_stopped_move else FailureKind.ROTATION_FAILED
+        kind = FailureKind.MOVE_STOPPED if claim.moved_in_vain else FailureKind.ROTATION_FAILED
         return Failure(kind, at, with_period(claim.failure_cause), is_abort=claim.was_aborted)
     if claim.state is ClaimState.FAILED and claim.pre_pull is not None and claim.pre_pull.detail:
         return Failure(FailureKind.ROTATION_FAILED, at, with_period(claim.pre_pull.detail))
@@ -217,5 +215,5 @@ def _last_rollback(pool: Pool, claim: Claim) -> Failure:
                 f" `noderotation suggest --recreate {pool.name}`."
             )
         return Failure(FailureKind.NO_NEW_NODE, at, cause)
-    cause = "The NodeClaim's Events name the cause, such as a rejected placeholder Pod or a stopped move."
+    cause = "The NodeClaim's Events name the cause, such as a rejected placeholder Pod."
     return Failure(FailureKind.ROTATION_FAILED, at, cause)
