@@ -69,7 +69,7 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import OtherPool
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, PodEvent, Quota, Volume
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.rotation.model.reader import LIST_LIMIT
+from hooks.rotation.model.reader import LIST_LIMIT, WHOLE_LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
 from hooks.rotation.model.services import Service
 from hooks.rotation.state.closed_nodes import close_change
@@ -83,8 +83,6 @@ _CONTROLLERS: Final = {
     "Job": resources.JOBS,
 }
 _UNSCHEDULED: Final = "spec.nodeName=,status.phase=Pending"
-WHOLE_LIST_LIMIT: Final = 5000
-"""The limit of the lists that no selector can narrow, such as NodePools and the PDBs of a namespace."""
 OPTIONAL_READ_TIMEOUT: Final = 2.0
 """The total number of seconds allowed for optional reads, such as those that add detail to an Event.
 

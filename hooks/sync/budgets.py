@@ -112,6 +112,9 @@ class BudgetKeeper:
     ) -> BudgetChange | None:
         if self.reverts.must_wait(pool, self.obs.now):
             return None
+        # The NodePool may have begun a rotation since the list from which `exposed` comes.
+        own = exposed_until([pool], policies, self.obs.now)
+        exposed = max(filter(None, (exposed, own)), default=None)
         return wanted_change(pool, policies, self.obs.now, lease=self.lease, exposed=exposed)
 
     def _patch(

@@ -14,10 +14,12 @@ from hooks.rotation.health import controllers
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector
+from hooks.rotation.upkeep.verify import judge
 from noderotation.simulator.cluster.controller import Pace
-from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER
+from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER, REJECTED_IMAGES
 from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.verdict.queries import STATE, annotation, is_leaving, label, node_of
+from tests.rotation.move import nights
 from tests.scenarios import test_wide
 from tests.scenarios.apps import Apps
 from tests.scenarios.faults import fail_pod
@@ -25,6 +27,8 @@ from tests.scenarios.stage import Object
 from tests.scenarios.test_wide import APP, POOL, SLOW, Night
 from tests.scenarios.wide import wide_deployment
 from tests.soak.lanes.direct import DirectStage
+from tests.twin.apps import App, annotated, image_of
+from tests.twin.clusters import MINUTE, Arrival
 
 pytestmark = pytest.mark.long
 
@@ -133,3 +137,24 @@ def test_a_pod_of_a_very_large_deployment_that_breaks_during_a_move_stops_no_rol
     surge: Object,
 ) -> None:
     test_wide.test_a_pod_that_breaks_by_itself_during_a_move_does_not_stop_the_rollout(surge)
+
+
+@pytest.mark.parametrize("whole_list", [5000, 12], ids=["large", "too large for any list"])
+@pytest.mark.usefixtures("short_lists")
+def test_a_moved_pod_of_a_very_large_deployment_counts_on_any_node(
+    whole_list: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Each drain puts two Pods on the successor, and one on another new node, which rejects it."""
+
+    def spoil(it: App) -> None:
+        for pod in it.pods():
+            rejection = annotated(REJECTED_IMAGES, image_of("web"))
+            it.api.patch("Node", pod["spec"]["nodeName"], rejection)
+
+    monkeypatch.setattr(judge, "WHOLE_LIST_LIMIT", whole_list)
+    web = nights.service("web", 18, cpu="1200m")
+    spare = nights.service("spare", 4, cpu="2100m", after=35 * MINUTE)
+    arrivals = (web, nights.NEW_IMAGE, spare, Arrival("spare", spoil, 45 * MINUTE))
+    run = nights.night(*arrivals, like=nights.with_features(strategy="Surge"))
+    assert len(nights.events(run, "RotationCompleted")) == 1
+    assert nights.events(run, "WorkloadNotRecovered")

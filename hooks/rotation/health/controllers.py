@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from hooks import names
 from hooks.rotation.model.pods import Owner, Pod
-from hooks.rotation.model.reader import ListTooLongError, Reader
+from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_requests import reschedulable_pods
@@ -183,10 +183,13 @@ def selector_of(reader: Reader, workload: Workload) -> Selector | None:
     return None if controller is None else controller.selector
 
 
-def read_pods(reader: Reader, workload: Workload) -> list[Pod]:
-    """Return the workload's Pods that have neither finished nor begun to terminate."""
+def read_pods(reader: Reader, workload: Workload, most: int = LIST_LIMIT) -> list[Pod]:
+    """Return the workload's Pods that have neither finished nor begun to terminate.
+
+    Raise ListTooLongError if ``most`` or more Pods have its labels.
+    """
     selector = selector_of(reader, workload)
-    listed = () if selector is None else reader.active_pods(workload.namespace, selector)
+    listed = () if selector is None else reader.active_pods(workload.namespace, selector, most)
     pods = [pod for pod in listed if not pod.deleting]
     if family := _family_of(reader, workload):
         return [pod for pod in pods if _is_in_family(reader, pod, family)]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from hooks.rotation.health.controllers import read_health, workload_of
+from hooks.rotation.health.controllers import read_health, runs_rotations, workload_of
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.shortages import short_since
 from hooks.rotation.health.siblings import fails_on_old_node_too
@@ -24,7 +24,11 @@ def healthy_since(reader: Reader, claim: Claim, safety: Safety, now: datetime) -
     terms = Terms(safety.recovery_timeout)
     since = claim.created
     try:
-        for pod in reschedulable_pods(reader.pods_on(claim.node_name)):
+        pods = reschedulable_pods(reader.pods_on(claim.node_name))
+        # Alone, these Pods show nothing about the users' workloads.
+        if pods and all(map(runs_rotations, pods)):
+            return NEVER
+        for pod in pods:
             workload = workload_of(pod)
             if pod.deleting or workload is None or workload.finite:
                 continue

@@ -32,6 +32,8 @@ Answer = TypeVar("Answer")
 
 LIST_LIMIT: Final = 500
 """The size at which a list of Pods is abandoned, to limit memory use."""
+WHOLE_LIST_LIMIT: Final = 5000
+"""The limit of the lists that no selector can narrow, such as NodePools and the PDBs of a namespace."""
 
 
 class ReadError(Exception):

@@ -57,7 +57,7 @@ def with_outcome(
         return overlap.stopping_first(reader, workload, now)
     if is_late and (evictions is None or not _awaits_repair(reader, workload, move, now)):
         return _outcome_of_late(reader, workload, move, now)
-    return _outcome_of_abort(workload, move, now)
+    return _outcome_of_abort(workload, move, safety, now)
 
 
 def _waiting_again(workload: Progress, evictions: Sequence[Eviction]) -> Progress:
@@ -87,12 +87,16 @@ def _is_on_another_drifted_node(reader: Reader, verdict: Verdict, move: MoveStat
     return claim is not None and claim.drifted
 
 
-def _outcome_of_abort(workload: Progress, move: MoveState, now: datetime) -> Progress:
+def _outcome_of_abort(
+    workload: Progress, move: MoveState, safety: Safety, now: datetime
+) -> Progress:
     if move.stop_reason != Reason.ABORTED or not workload.outstanding:
         return workload
+    # A Pod that is known to start slowly would only begin again on the old node.
+    is_slow = seconds(workload.record.limit) > safety.recovery_timeout
     for verdict in workload.returnable:
-        # A user who aborts while a workload is down wants it back, even if its Pod may only be slow.
-        if verdict.is_failing or not workload.ready:
+        # A user who aborts while a workload is down wants it back, even if its Pod reports no error.
+        if verdict.is_failing or not (workload.ready or is_slow):
             # The Pod has not had its time, so its failure is no evidence.
             cause = Cause.UNKNOWN if verdict.cause is Cause.REVISION else verdict.cause
             return _failed(workload, verdict.sign, cause, now)

@@ -77,9 +77,14 @@ def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
             yield key, value.text
     yield from pool.invalid_records
     for lane in lanes:
-        if EVERYTHING in lane.workloads:
-            text = ",".join(sorted(lane.workloads - {EVERYTHING}))
-            yield lane_key(lane.number, names.WORKLOADS), text
+        reservations = (
+            (names.WORKLOADS, lane.workloads),
+            (names.LAST_WORKLOADS, lane.last_workloads),
+            (names.WAITING, lane.waiting or frozenset()),
+        )
+        for key, entries in reservations:
+            if EVERYTHING in entries:
+                yield lane_key(lane.number, key), ",".join(sorted(entries - {EVERYTHING}))
 
 
 def _invalid_claim_annotations(claim: Claim) -> Iterator[tuple[str, str]]:

@@ -24,6 +24,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.records import VerificationRecord
+from hooks.rotation.model.shares import EVERYTHING
 from hooks.rotation.model.writes import UnprotectNode
 from hooks.rotation.reports.events import attempt_event
 from hooks.rotation.reports.stuck_drain import describe_blockers
@@ -54,7 +55,8 @@ def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
     with suppress(ReadError):
         if drained_at is not None:
             upkeep += _release_lane(rotation)
-        elif lane.reserved == lane.workloads:
+        # An invalid reservation is replaced, because a drain can wait for days.
+        elif lane.reserved == lane.workloads or EVERYTHING in lane.reserved:
             upkeep += _release_workloads(rotation, governed.policy, since)
         if lane.is_waiting and lane.to_verify is not None and lane.to_verify.canary:
             upkeep += _end_canary(rotation, governed.situation, lane.to_verify)

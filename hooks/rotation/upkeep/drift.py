@@ -59,7 +59,8 @@ def _had_an_earlier_template(old: Claim, newer: Sequence[Claim], probe: DriftPro
     """Return whether an edit of the template explains the drift, and a new node shows that it has ended."""
     if old.revision.nodepool_hash == probe.template:
         return False
-    return any(c.registered and c.revision.nodepool_hash == probe.template for c in newer)
+    current = (claim for claim in newer if claim.registered and not claim.drifted)
+    return any(claim.revision.nodepool_hash == probe.template for claim in current)
 
 
 def _advance(view: View, probe: DriftProbe) -> DriftProbe | None:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
+from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
 from tests.rotation.move.nights import (
     NEW_IMAGE,
     at,
@@ -44,3 +46,25 @@ def test_an_edit_of_the_template_that_an_image_follows_is_no_drift_loop() -> Non
     )
     assert events(run, "DriftLoop") == []
     assert {each["status"]["imageID"] for each in at_the_end(run, "NodeClaim")} == {"new-image"}
+
+
+def test_a_drift_loop_that_follows_an_edit_of_the_template_costs_one_attempt() -> None:
+    def edit(it: App) -> None:
+        it.api.patch("NodePool", POOL, {"spec": {"template": it.new_version()}})
+        drift = partial(it.annotate, key=PROVIDER_DRIFT, value="SecurityGroupDrift")
+        it.watch("NodeClaim", "ADDED", drift)
+
+    young = (service(f"app-{n}", cpu="2500m") for n in range(5))
+    cluster = with_features(rotateDrifted=True)
+    run = play(replace(cluster, arrivals=(*young, at(5 * MINUTE, edit)), duration=5 * HOUR))
+    assert len(events(run, "RotationStarted")) == 1
+    assert events(run, "DriftLoop")
+
+
+def test_the_controllers_own_pods_do_not_pass_the_drift_soak() -> None:
+    # The new image has a node for 19 hours before the second window.
+    own = service("noderotation", cpu="3500m", after=5 * HOUR + 30 * MINUTE)
+    arrivals = (*on_own_nodes(3), NEW_IMAGE._replace(after=5 * HOUR + 10 * MINUTE), own)
+    cluster = with_features(rotateDrifted=True, drift={"soak": "18h"})
+    run = play(replace(cluster, arrivals=arrivals, duration=DAY + 6 * HOUR))
+    assert len(events(run, "RotationCompleted")) == 1

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from hooks import names
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from tests.rotation.move.nights import (
+    NEW_IMAGE,
     annotate_pool,
     at,
     events,
@@ -16,7 +19,9 @@ from tests.rotation.move.nights import (
     service,
     with_features,
 )
-from tests.twin.clusters import HOUR, MINUTE
+from tests.scenarios.policies import stamp
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY
+from tests.twin.playing import play
 
 pytestmark = pytest.mark.long
 
@@ -32,3 +37,16 @@ def test_no_second_lane_starts_on_the_same_statefulset(strategy: str, garbage: s
     assert second - first > 5 * MINUTE
     assert (fewest_ready(run, "db"), remaining_old_nodes(run)) == (2, [])
     assert names.WORKLOADS in run.messages("MalformedState")[0]
+
+
+def test_a_drain_that_waits_for_long_gets_a_valid_reservation_again() -> None:
+    protection = {names.DO_NOT_DISRUPT: "true"}
+    kept = service("kept", kind="StatefulSet", cpu="2500m", annotations=protection)
+    later = service("later", cpu="2500m", after=2 * HOUR)
+    due = at(6 * HOUR, annotate_pool, key=names.DUE_BEFORE, value=stamp(MONDAY + 6 * HOUR))
+    damage = at(12 * HOUR, annotate_pool, key=names.WAITING, value="garbage")
+    like = with_features(strategy="Surge", rotateDrifted=True, drift={"deadline": "1h"})
+    arrivals = (kept, NEW_IMAGE, later, due, damage)
+    run = play(replace(like, grace=30 * HOUR, arrivals=arrivals, duration=DAY + 3 * HOUR))
+    assert len(events(run, "RotationCompleted")) == 1
+    assert names.WAITING in run.messages("MalformedState")[0]

@@ -257,6 +257,12 @@ def test_an_abort_sends_a_database_back_at_once_that_is_only_starting() -> None:
     assert "A user aborted the rotation" in run.messages("MoveReturned")[0]
 
 
+def test_an_abort_lets_a_database_finish_that_is_known_to_start_slowly() -> None:
+    slow = single("db", {READY_AFTER: "10m"})
+    run = night(slow, NEW_IMAGE, at(HOUR + 10 * MINUTE, abort), until=HOUR + 30 * MINUTE)
+    assert (len(evictions(run)), seconds_down(run) // 60) == (1, 10)
+
+
 def test_an_abort_lets_a_replica_start_while_another_one_serves() -> None:
     slow = service("slow", 2, annotations={READY_AFTER: "10m"})
     run = night(slow, NEW_IMAGE, at(HOUR + 4 * MINUTE, abort), until=HOUR + 20 * MINUTE)

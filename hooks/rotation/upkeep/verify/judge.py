@@ -12,7 +12,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.rotation.context import View
-from hooks.rotation.health.controllers import read_health
+from hooks.rotation.health.controllers import read_health, read_pods
 from hooks.rotation.health.evidence import (
     got_no_node,
     recovered_only_elsewhere,
@@ -32,6 +32,7 @@ from hooks.rotation.health.recovery import (
 from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.blame import blame
 from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, ListTooLongError
 from hooks.rotation.model.records import Broken, FailedRotations, VerificationRecord, Workload
 from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
 from hooks.rotation.state.records import recovery_deadline
@@ -117,14 +118,18 @@ def _lacks_only_unmoved_pods(
     view: View, safety: Safety, record: VerificationRecord, workload: Workload, recently: datetime
 ) -> bool:
     """Return whether a stateless workload has all its Pods, and the new ones are healthy or just starting."""
-    health = read_health(view.reader, workload)
-    if health.ready + health.unready < health.size:
+    try:
+        # A moved Pod can fail on any node. This long list is read only when the time to recover is over.
+        pods = read_pods(view.reader, workload, WHOLE_LIST_LIMIT)
+    except ListTooLongError:
         return False
-    pods = pods_after_drain(view.reader, record, workload)
+    if len(pods) < read_health(view.reader, workload).size:
+        return False
     # The member of a quorum can fail because another one has moved.
     if any(pod.controller_kind != "ReplicaSet" or any(group_labels(pod)) for pod in pods):
         return False
-    moved = judge_moved_pods(view.reader, record, safety, workload, view.now)
+    terms = terms_after_drain(record, safety, workload)
+    moved = [judge(pod, view.now, terms) for pod in pods if pod.is_newer(record.started)]
     unhealthy = [each for each in moved if not each.is_healthy]
     if len(unhealthy) == len(moved):
         return False
