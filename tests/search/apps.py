@@ -14,7 +14,7 @@ from hooks import names
 from tests.search.clock import now_of
 from tests.search.state import State, find, put
 from tests.search.things import Thing, changed, with_condition
-from tests.support.workloads import is_ready, recreate, set_drifted, set_ready
+from tests.support.workloads import fail_to_pull, is_ready, recreate, set_drifted, set_ready
 
 ELSEWHERE: Final = "node-of-another-pool"
 """Where the Pods of a node go if that node has no successor."""
@@ -29,6 +29,17 @@ def ready_since(pod: Thing, since: str) -> Thing:
 def crashed(pod: Thing) -> Thing:
     """Return the Pod as one that was Ready, and no longer is."""
     return with_condition(pod, "Ready", "False")
+
+
+@cache
+def with_failed_pull(pod: Thing) -> Thing:
+    """Return the Pod as one whose registry does not answer."""
+    return changed(pod, fail_to_pull)
+
+
+def reports_error(pod: Thing) -> bool:
+    """Return whether the kubelet reports any error for the Pod."""
+    return "containerStatuses" in pod.obj["status"]
 
 
 @cache

@@ -85,6 +85,9 @@ def _workloads(state: State) -> Iterator[Move]:
         if apps.can_start(state, pod):
             started = apps.ready_since(pod, now_of(state))
             yield Move(f"{pod.name} becomes Ready", 0, partial(_app, state, started))
+        elif state.is_registry_down and apps.node_of(pod) and not apps.reports_error(pod):
+            failing = apps.with_failed_pull(pod)
+            yield Move(f"the pull of {pod.name} fails", 0, partial(_app, state, failing))
     for name, new in (*evictions.placements(state), *evictions.rollout_steps(state)):
         yield Move(name, 0, new._replace)
     if state.flight is None and waits_for_the_scheduler(state):

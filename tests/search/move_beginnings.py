@@ -84,9 +84,16 @@ def _with_failing_scout(policies: Rules, *pods: Json) -> State:
     state = _successor_is_up(policies, *pods, has_new_image=True)
     state = _until(state._replace(has_bad_image=True), _successor_is_closed)
     (scout,) = unready(state)
-    # After a fault of the registry, an only Pod has no time left.
+    # The fault is the node's. After a fault of the registry, an only Pod would have no time left.
     failing = changed(scout, lambda pod: fail_to_pull(pod, "no space left"))
     return state._replace(apps=put(state.apps, failing))
+
+
+def _without_registry(policies: Rules, *pods: Json) -> State:
+    """Return a state in which the scout is on the successor, and is about to fail its pull."""
+    state = _successor_is_up(policies, *pods, has_new_image=True)
+    state = _until(state._replace(has_bad_image=True), _successor_is_closed)
+    return state._replace(is_registry_down=True)
 
 
 def _is_soaking(state: State) -> bool:
@@ -98,12 +105,15 @@ def move_beginnings() -> tuple[Beginning, ...]:
     """Return all beginnings about moves."""
     move_first, surge = _rules("MoveFirst"), _rules("Surge")
     cart, mail = replica("cart", "old"), replica("mail", "old")
-    replicas = _successor_is_up(move_first, cart, sibling(replica("cart", "old")))
+    second = sibling(replica("cart", "old"))
+    replicas = _successor_is_up(move_first, cart, second)
     scouts = _successor_is_up(move_first, cart, mail, has_new_image=True)
     canary = _successor_is_up(move_first, cart, has_new_image=True)
     return (
         Beginning("a canary soaks", _until(canary, _is_soaking), move_first),
         Beginning("a scout is failing", _with_failing_scout(move_first, cart, mail), move_first),
+        Beginning("an only Pod cannot pull", _without_registry(move_first, cart, mail), move_first),
+        Beginning("a replica cannot pull", _without_registry(move_first, cart, second), move_first),
         Beginning("a move is decided", _until(replicas, _is_decided), move_first),
         Beginning("a scout is starting", _until(scouts, _successor_is_closed), move_first),
         Beginning("a scout is late", _with_late_scout(move_first, cart, mail), move_first),

@@ -118,6 +118,8 @@ class MoveFacts(NamedTuple):
     """Whether a moved Pod was neither healthy nor back when a sync could last have read it."""
     is_damaged: bool = False
     """Whether a user has removed or garbled a record of this move."""
+    lacks_image: frozenset[str] = frozenset()
+    """The workloads that had a failed pull and no Ready Pod when a sync could last have read them."""
 
 
 class State(NamedTuple):
@@ -162,6 +164,8 @@ class State(NamedTuple):
     """The Deployment that the graceful drain protects. Its Pods are among the ``apps``."""
     has_bad_image: bool = False
     """Whether new Pods become Ready only on the old node."""
+    is_registry_down: bool = False
+    """Whether the Pods that cannot become Ready will report a failed pull."""
 
     def flying(self, flight: Flight | None) -> State:
         """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""

@@ -9,13 +9,14 @@ from datetime import timedelta
 from typing import Final
 
 from hooks import names
-from tests.search.apps import node_of
+from tests.search.apps import node_of, with_failed_pull
 from tests.search.clock import now_of
 from tests.search.move_judge import OLD, changes_image, record_of
 from tests.search.promises import expect
 from tests.search.safety_judge import SOAK
 from tests.search.state import State, find
 from tests.search.things import Thing
+from tests.support.live import Json
 from tests.support.way_back import (
     OLD_NODE,
     is_healthy_or_back,
@@ -23,6 +24,7 @@ from tests.support.way_back import (
     must_stop,
     time_between,
 )
+from tests.support.workloads import app_of, is_ready
 
 RECOVERY_TIMEOUT: Final = timedelta(minutes=4)
 RETURN_TIME: Final = timedelta(minutes=5)
@@ -30,15 +32,29 @@ RETURN_TIME: Final = timedelta(minutes=5)
 
 
 def read(state: State) -> State:
-    """Return the state that remembers whether a sync that begins now must keep the way back."""
+    """Return the state that remembers what a sync that begins now sees of the moved Pods."""
     if not state.move.had_worked:
         return state
+    lacks_image = _down_after_failed_pull(state)
+    # Another sync that is in flight can still act on what it has read.
+    if state.old is not None or state.flight is not None:
+        lacks_image |= state.move.lacks_image
     moved = (pod for pod in state.apps if pod.name in state.move.had_worked)
     is_needed = not all(_is_settled(state, pod) for pod in moved)
     # A Pod can crash after an earlier sync has rightly decided to end the move.
     if state.old is not None or "ended" in record_of(find(state.claims, OLD)):
         is_needed = is_needed and state.move.needs_way_back
-    return state._replace(move=state.move._replace(needs_way_back=is_needed))
+    return state._replace(
+        move=state.move._replace(needs_way_back=is_needed, lacks_image=lacks_image)
+    )
+
+
+def _down_after_failed_pull(state: State) -> frozenset[str]:
+    """Return the workloads that have no Ready Pod, and whose moved Pod cannot reach the registry."""
+    moved = (pod for pod in state.apps if pod.name in state.move.had_worked)
+    failing = {str(app_of(pod.obj)) for pod in moved if with_failed_pull(pod) is pod}
+    serving = {app_of(pod.obj) for pod in state.apps if is_ready(pod.obj)}
+    return frozenset(failing - serving)
 
 
 def _is_settled(state: State, pod: Thing) -> bool:
@@ -83,10 +99,20 @@ def claim_patched(state: State, claim: Thing) -> None:
             holds=not state.move.needs_way_back,
             promise="stop: the move ended while a moved Pod needed its way back",
         )
-    if "returned" in record and "returned" not in record_of(find(state.claims, OLD)):
-        is_late = time_between(state.move.began, now_of(state)) > RECOVERY_TIMEOUT
-        is_aborted = state.pool.note(names.ABORT) == OLD
-        expect(holds=is_late or is_aborted, promise="stop: went back early without an abort")
+    is_late = time_between(state.move.began, now_of(state)) > RECOVERY_TIMEOUT
+    if is_late or state.pool.note(names.ABORT) == OLD:
+        return
+    stored = record_of(find(state.claims, OLD))
+    failed = _failed_workloads(record) - _failed_workloads(stored)
+    if failed or ("returned" in record and "returned" not in stored):
+        expect(
+            holds=bool(failed) and failed <= state.move.lacks_image,
+            promise="stop: went back early without an abort, or an outage from a failed pull",
+        )
+
+
+def _failed_workloads(record: Json) -> set[str]:
+    return {each["workload"][2] for each in record.get("workloads", ()) if "failed_at" in each}
 
 
 def _state_of_claim(state: State) -> str | None:
@@ -99,6 +125,11 @@ def synced(state: State, new: State) -> None:
     if not _can_go_back(state):
         return
     assert state.pool is not None
+    if new == state:
+        waiting = _down_after_failed_pull(state) - _failed_workloads(
+            record_of(find(state.claims, OLD))
+        )
+        expect(holds=not waiting, promise="stop: a workload stays down after a failed pull")
     policy = None if state.policy is None else state.policy.obj
     if not must_stop(state.pool.obj, policy):
         return

@@ -44,6 +44,7 @@ DISTURBANCES = {
     "a workload is broken": 1, "a move is decided": 1, "a scout is late": 1,
     "a scout is starting": 1, "a restart is late": 1, "a surge is decided": 1,
     "a scout is failing": 1, "a canary soaks": 1,
+    "an only Pod cannot pull": 1, "a replica cannot pull": 1,
     "a Pod is dead by day": 1, "a Pod is dead in a window": 1,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
@@ -55,6 +56,7 @@ if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
     DISTURBANCES |= {"a workload is broken": 0, "a workload is slow": 0}
     # "A restart is late" stands for the disturbances of a move, and of its return.
     DISTURBANCES |= {"a move is decided": 0, "a scout is starting": 0, "a scout is late": 0}
+    DISTURBANCES |= {"an only Pod cannot pull": 0}
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
 MOST = int(os.environ.get("NODEROTATION_SEARCH_STATES", str(CUSTOMARY)))
@@ -171,6 +173,17 @@ def test_the_promises_of_a_return_are_not_kept_by_doing_nothing(name: str) -> No
     assert [each.node for each in end.pool.value.returns.moves] == ["node-old"]
 
 
+@pytest.mark.parametrize(
+    ("name", "host"),
+    [("an only Pod cannot pull", "node-old"), ("a replica cannot pull", "node-new")],
+)
+def test_only_a_workload_that_is_down_goes_back_at_its_first_failed_pull(
+    name: str, host: str
+) -> None:
+    end = _settled(_named(name).state, phases=1)
+    assert [node_of(pod) for pod in end.apps if pod.name == "cart-of-old"] == [host]
+
+
 def test_the_promises_about_dead_pods_are_not_kept_by_doing_nothing() -> None:
     state = _named("a Pod is dead by day").state
     for _ in range(3):
@@ -226,9 +239,9 @@ def test_a_lane_that_waits_for_a_canary_beyond_its_timeout_has_not_failed() -> N
     assert [outcome for _, outcome, _ in end.events] == ["RotationCompleted"] * 2
 
 
-def _settled(state: State) -> State:
-    """Return the state after the syncs, Karpenter, the kubelets and one step of the clock are done."""
-    for phase in range(state.phase, 2):
+def _settled(state: State, phases: int = 2) -> State:
+    """Return the state after the syncs, Karpenter and the kubelets are done in the first phases."""
+    for phase in range(state.phase, phases):
         before, state = None, state._replace(phase=phase)
         while before != state:
             before, state = state, whole_pass(state)

@@ -26,9 +26,10 @@ from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.urgent import Repairs
+from hooks.rotation.model.verdicts import Sign
 from hooks.rotation.model.writes import ClaimGuard, PodToEvict, UnprotectNode
 from hooks.rotation.move import guard as eviction
-from hooks.rotation.move import pace
+from hooks.rotation.move import lateness, pace
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state import closed_nodes, evictions
@@ -227,6 +228,11 @@ def _without_record(guard: ClaimGuard, *objects: Any) -> Reason | None:
 
 _UNFINISHED_MOVE = vars(guards)["_unfinished_move"]
 _INTERRUPTION = vars(eviction)["_interruption"]
+_IS_LATE = vars(lateness)["_is_late"]
+
+
+def _late_beside_ready_pods(workload: Progress, *times: object) -> bool:
+    return bool(_IS_LATE(replace(workload, ready=0), *times))
 
 
 def _uncordon_and_unprotect(rotation: MovingRotation) -> tuple[UnprotectNode]:
@@ -327,6 +333,21 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
         "a scout is failing",
         1,
         ((deciding, "is_request_current", _yes),),
+    ),
+    "stop: went back early without an abort, or an outage": (
+        "a replica cannot pull",
+        0,
+        ((lateness, "_is_late", _late_beside_ready_pods),),
+    ),
+    "stop: went back early without an abort, or an outage from a failed pull": (
+        "a scout is failing",
+        0,
+        ((Sign, "may_lack_the_image", vars(Sign)["is_error"]),),
+    ),
+    "stop: a workload stays down after a failed pull": (
+        "an only Pod cannot pull",
+        0,
+        ((Sign, "may_lack_the_image", False),),
     ),
     "L1: left at rest: graceful-drain": (
         "a restart is late",
