@@ -75,7 +75,9 @@ def ready_at(pod: Thing) -> str | None:
 
 def can_start(state: State, pod: Thing) -> bool:
     """Return whether the Pod is on a Node on which it can become Ready."""
-    return node_of(pod) == "node-old" if state.has_bad_image else bool(node_of(pod))
+    if state.has_bad_image and node_of(pod).startswith(("node-new", ELSEWHERE)):
+        return False
+    return bool(node_of(pod))
 
 
 def unready(state: State) -> Iterator[Thing]:

@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 from hooks import names
 from tests.search import apps, evictions, safety_judge
 from tests.search.clock import CLOCK, LAST, in_next_phase, now_of
+from tests.search.deployments import STORE
 from tests.search.judge import FROZEN
 from tests.search.move_judge import waits_for_the_scheduler
 from tests.search.promises import LANES, ready
@@ -37,6 +38,8 @@ MOST_BORN: Final = 2
 FRESH: Final = "node-new"
 SCHEDULER_DELAY: Final = 3
 """The seconds that pass between a failure and the eviction that sends the failed Pod back."""
+HEAD_START: Final = 20
+"""The seconds after which no move waits for another lane to place its Pods."""
 
 
 class Rules(NamedTuple):
@@ -93,6 +96,18 @@ def _workloads(state: State) -> Iterator[Move]:
     if state.flight is None and waits_for_the_scheduler(state):
         seconds = state.seconds + SCHEDULER_DELAY
         yield Move("some seconds pass", 0, partial(state._replace, seconds=seconds))
+    elif state.flight is None and _may_await_another_lane(state):
+        seconds = state.seconds + HEAD_START
+        yield Move("some seconds pass", 0, partial(state._replace, seconds=seconds))
+
+
+def _may_await_another_lane(state: State) -> bool:
+    """Return whether a shared Pod has become Ready in this very second, on a successor that is closed."""
+    if state.shared is None:
+        return False
+    closed = {host.name for host in state.nodes if host.note(names.CLOSED_FOR)}
+    arrived = (pod for pod in state.apps if apps.ready_at(pod) == now_of(state))
+    return any(apps.node_of(pod) in closed for pod in arrived)
 
 
 def _app(state: State, pod: Thing) -> State:
@@ -196,7 +211,9 @@ def cluster(state: State) -> Iterator[Move]:
 
 def _crashes(state: State) -> Iterator[Move]:
     for pod in state.apps:
-        if is_ready(pod.obj):
+        # The Deployment's Pods outside the NodePool are alike, so the first stands for all.
+        is_alike = pod.name.startswith(f"{STORE}-of-far") and not pod.name.endswith("-1")
+        if is_ready(pod.obj) and not is_alike:
             yield Move(f"{pod.name} crashes", 1, partial(_app, state, apps.crashed(pod)))
 
 

@@ -62,7 +62,7 @@ def _is_open(host: Thing) -> bool:
 
 def rollout_steps(state: State) -> Iterator[tuple[str, State]]:
     """Yield the next step of the Deployment's rollout, if it has one, with a name for it."""
-    if state.deployment is None:
+    if state.deployment is None or state.deployment.name != SINGLE:
         return
     wanted = restart_of(state.deployment.obj["spec"]["template"])
     pods = [pod for pod in state.apps if app_of(pod.obj) == SINGLE]

@@ -14,6 +14,7 @@ from pathlib import Path
 from hooks import names
 from tests.search.around import Move
 from tests.search.clock import now_of
+from tests.search.deployments import REPLICA_SET, STORE, replica_set_of
 from tests.search.explore import Beginning
 from tests.search.hands import RESIDENTS
 from tests.search.moves import moves
@@ -99,6 +100,8 @@ def _live(state: State) -> Objects:
     owning: Objects = {REPLICASET: {}} if state.deployment is None else owners()
     if state.deployment is not None:
         owning[DEPLOYMENT] = _named((state.deployment,), "default/")
+    if state.deployment is not None and state.deployment.name == STORE:
+        owning[REPLICASET] = {f"default/{REPLICA_SET}": replica_set_of(state.deployment)}
     return owning | {
         POOL: _named(pool),
         CLAIM: _named(state.claims),

@@ -37,6 +37,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector, matches
 from tests.search.clock import time_at
+from tests.search.deployments import REPLICA_SET, replica_set_of
 from tests.search.evictions import is_denied
 from tests.search.state import State, find
 from tests.search.things import Thing, going, thing
@@ -155,6 +156,8 @@ class Hands:
         if kind is DECORATORCONTROLLERS:
             return None if deployment is None else _OWNERS[kind.plural][name]
         assert kind is REPLICASETS
+        if name == REPLICA_SET:
+            return replica_set_of(deployment)
         known = replica_sets(pod.obj for pod in self.whole("apps")) | _OWNERS[kind.plural]
         return known.get(f"{namespace}/{name}")
 

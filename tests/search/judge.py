@@ -8,12 +8,13 @@ to be remembered of it.
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from types import ModuleType
 from typing import Final
 
 from hooks import names
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
-from tests.search import move_judge, repair_judge, safety_judge
+from tests.search import move_judge, repair_judge, safety_judge, shared_judge
 from tests.search.clock import now_of
 from tests.search.hands import WORKLOADS, Hands
 from tests.search.promises import LANES, LIFE, expect, ready
@@ -31,6 +32,11 @@ FROZEN: Final = "2026-11-30T20:00:00Z"
 def is_open(state: State) -> bool:
     """Whether the one maintenance window is open."""
     return 18 <= datetime.fromisoformat(now_of(state)).hour < 22
+
+
+def judge_of_moves(state: State) -> ModuleType:
+    """Return the module that judges the moves in this state."""
+    return move_judge if state.shared is None else shared_judge
 
 
 def _lane(state: State, name: str | None) -> str:
@@ -83,8 +89,10 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
         < job.write.policy.parallelism,
         promise="S2: two candidates of a lane that we deleted at once",
     )
-    apart = all(WORKLOADS[one.name] != WORKLOADS[claim.name] for one in living)
-    expect(holds=apart, promise="S5: two nodes of one workload at once")
+    # `shared_judge` verifies the share that the policy allows instead.
+    if state.shared is None:
+        apart = all(WORKLOADS[one.name] != WORKLOADS[claim.name] for one in living)
+        expect(holds=apart, promise="S5: two nodes of one workload at once")
     state = safety_judge.deleted(state, pool, claim, lane)
     raced = {claim.uid} if _taken_back(state, lane) else set()
     return state._replace(ours=state.ours | {claim.uid}, raced=state.raced | raced)
@@ -99,7 +107,7 @@ def _may_do_without(state: State, write: DeleteRotatedClaim, claim: Thing, lane:
     elif mode == "recreate":
         expect(holds=write.policy.recreate, promise="S1: no successor, without Recreate")
     elif state.pool.note(lane + names.MOVES_FIRST) or claim.note(names.MOVE):
-        move_judge.deleted(state, claim)
+        judge_of_moves(state).deleted(state, claim)
         _is_usable(state, claim, find(state.nodes, move_judge.record_of(claim)["successor"]))
     else:
         _has_successor(state, claim)
@@ -245,6 +253,8 @@ def _lane_updated(state: State, flight: Flight, new: Thing, lane: str) -> State:
         suspended = any(getattr(policy, "suspend", False) for policy in known)
         expect(holds=not suspended, promise="started while suspended")
         safety_judge.started(state, pool, lane, anchor)
+        if state.shared is not None:
+            shared_judge.started(state, new)
         if new.note(lane + names.ROTATION_MODE) is not None:
             state = _tried(state, uid)
     if new.note(lane + names.ACTIVE_ROTATION_STATE) == "draining":
@@ -320,7 +330,7 @@ def left(state: State) -> list[str]:
         found += [f"Node {host.name}: {mark}" for mark in MARKS if host.note(mark) is not None]
         found += [f"Node {host.name}: label"] if host.labelled else []
     for claim in state.claims:
-        flying = claim.note(names.STATE) in {"pending", "draining"}
+        flying = claim.note(names.STATE) in {"pending", "moving", "draining"}
         if flying and not claim.deleting and not going:
             found.append(f"{claim.name}: {claim.note(names.STATE)}")
     if not going:

@@ -195,8 +195,8 @@ def left(state: State) -> list[str]:
 
 def waits_for_the_scheduler(state: State) -> bool:
     """Return whether a Pod has been found to be late in this very second. It is sent back a little later."""
-    claim = find(state.claims, OLD)
-    return claim is not None and f'"failed_at":"{now_of(state)}"' in (claim.note(names.MOVE) or "")
+    records = (claim.note(names.MOVE) or "" for claim in state.claims)
+    return any(f'"failed_at":"{now_of(state)}"' in record for record in records)
 
 
 def _nodes_of_returns(pool: Thing, role: str = "node") -> list[str]:

@@ -31,9 +31,10 @@ from hooks.rotation.model.writes import EvictDeadPod, Write
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync
 from hooks.sync.deciding import decide_lane, stop_remaining_lanes
-from tests.search import judge, move_judge, repair_judge, stop_judge
+from tests.search import judge, move_judge, repair_judge, shared_judge, stop_judge
 from tests.search.around import removed
 from tests.search.clock import now_of
+from tests.search.evictions import is_denied
 from tests.search.hands import Effect, Reads
 from tests.search.memo import Memo
 from tests.search.state import (
@@ -46,6 +47,7 @@ from tests.search.state import (
     Job,
     Plan,
     Results,
+    Seen,
     State,
     after,
     find,
@@ -91,10 +93,13 @@ def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
     found = _first_lane(state, request, state.policy, known)
     move_judge.decided(state, found.jobs)
     repair_judge.decided(state, request, found.jobs)
-    state = stop_judge.read(state)
+    state = shared_judge.read(stop_judge.read(state))
     if state.remembered != known:
         state = state._replace(remembered=known)
     flight = Flight(WRITING, found.jobs, found.plan, current=request.pool is state.pool)
+    if state.shared is not None:
+        flight = flight._replace(seen=Seen(state.pool, state.apps))
+        shared_judge.decided(state, flight)
     return _turn(_remembering(state, found), flight)
 
 
@@ -109,7 +114,7 @@ def begin_forged(state: State, request: Groups, policy: Thing) -> State:
 def _first_lane(state: State, request: Groups, policy: Thing | None, known: Results) -> Decided:
     def decide(reader: Reads) -> Decided:
         obs = replace(observation(state._replace(policy=policy), request), examined=known.examined)
-        return _decided(request, (), lanes_to_sync(obs), SharedLists(), reader)
+        return _decided(request, (), lanes_to_sync(obs), SharedLists(), frozenset(), reader)
 
     return _BEGUN.recalled((request, policy, now_of(state), known), state, decide)
 
@@ -133,9 +138,11 @@ def _decided(
     earlier: tuple[Decision, ...],
     lanes: Sequence[Observation],
     lists: SharedLists,
+    evicted: frozenset[str],
     reader: Reads,
 ) -> Decided:
     lists = copy.deepcopy(lists)
+    lists.forget_evicted(evicted)
     decision = decide_lane(lanes[len(earlier)], reader, lists, firing_queries)
     plan = _plan(request, lanes, decision, earlier, lists)
     return Decided(tuple(map(_job, decision.writes)), plan, decision.examined)
@@ -149,9 +156,13 @@ def _next_lane(state: State, flight: Flight) -> tuple[State, Flight]:
         *others, last = stopped
         ended = _plan(plan.request, plan.lanes, last, (*earlier, *others), plan.lists)
         return state, flight._replace(jobs=(), plan=ended, stopped=None)
-    decide_next_lane = partial(_decided, plan.request, earlier, plan.lanes, plan.lists)
-    found = _BEGUN.recalled((plan, flight.stopped is None), state, decide_next_lane)
+    decide_next_lane = partial(
+        _decided, plan.request, earlier, plan.lanes, plan.lists, flight.evicted
+    )
+    found = _BEGUN.recalled((plan, flight.stopped is None, flight.evicted), state, decide_next_lane)
     flight = flight._replace(jobs=found.jobs, plan=found.plan, stopped=None)
+    if state.shared is not None:
+        shared_judge.decided(state, flight)
     return _remembering(state, found), flight
 
 
@@ -219,6 +230,9 @@ def _write(state: State, flight: Flight) -> tuple[State, Flight]:
     refusal, effect = _DONE.recalled(job, state, partial(_sent, job))
     if effect is not None:
         state = _landed(state, flight, job, effect)
+    if effect is not None and flight.plan.later:
+        accepted = {pod.uid for pod in effect.evicted_pods if not is_denied(pod)}
+        flight = flight._replace(evicted=flight.evicted | accepted)
     if refusal is not None:
         stopped = stop(flight.plan.obs, refusal)
         return state, flight._replace(jobs=(), stopped=stopped)
@@ -255,7 +269,7 @@ def _written(state: State, flight: Flight) -> State:
         return _turn(*_next_lane(state, flight._replace(held=held)))
     done = flight._replace(
         stage=ANSWERED, update=made.update, listed=made.listed, fresh=made.fresh, stopped=None,
-        held=held,
+        held=held, evicted=frozenset(), seen=Seen(),
     )  # fmt: skip
     return state.flying(_next(done))
 
@@ -288,19 +302,21 @@ def _fresh(manifest: Any) -> Thing:
 
 
 def _landed(state: State, flight: Flight, job: Job, effect: Effect) -> State:
+    judge_of_moves = judge.judge_of_moves(state)
     if effect.deletes and effect.claim is not None:
         state = judge.deleted(state, job, effect.claim)
     if effect.event is not None:
         state = judge.counted(state, flight, effect.event)
     if effect.claim is not None:
         stop_judge.claim_patched(state, effect.claim)
-        state = move_judge.patched(judge.begun(state, effect.claim), effect.claim)
+        state = judge_of_moves.patched(judge.begun(state, effect.claim), effect.claim)
         state = after(state, claims=put(state.claims, effect.claim))
     if effect.node is not None:
         stop_judge.node_patched(state, effect.node)
+        shared_judge.node_patched(state, effect.node)
         state = after(state, nodes=put(state.nodes, effect.node))
         judge.protected(state, effect.node)
-    judge_of_evictions = repair_judge if isinstance(job.write, EvictDeadPod) else move_judge
+    judge_of_evictions = repair_judge if isinstance(job.write, EvictDeadPod) else judge_of_moves
     for pod in effect.evicted_pods:
         state = judge_of_evictions.evicted(state, pod)
     if effect.deployment is not None:

@@ -11,7 +11,7 @@ from typing import Final
 from hooks import names
 from hooks.cluster.lists import SharedLists
 from hooks.sync.deciding import decide_lane
-from tests.search import passes, stop_judge
+from tests.search import passes, shared_judge, stop_judge
 from tests.search.around import delete_pool, helpful
 from tests.search.clock import CLOCK, LAST, in_next_phase
 from tests.search.hands import reads
@@ -76,6 +76,7 @@ class Rest:
             new = whole_pass(state)
             synced(state, new)
             stop_judge.synced(state, new)
+            shared_judge.synced(state, new)
             steps.append("pass")
             constant = constant + 1 if new != state else 0
             expect(holds=constant < CONSTANT, promise=f"L2: steps undo each other: {steps[-12:]}")

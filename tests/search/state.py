@@ -74,6 +74,13 @@ class Plan(Interned):
         self.update = update
 
 
+class Seen(NamedTuple):
+    """The NodePool and the Pods when a pass began. Its later lanes may use lists that are that old."""
+
+    pool: Thing | None = None
+    apps: tuple[Thing, ...] = ()
+
+
 class Flight(NamedTuple):
     """A pass under way: cut after what it has done so far."""
 
@@ -92,6 +99,10 @@ class Flight(NamedTuple):
     """Of which S4 held when the create guard let them pass."""
     stopped: Decision | None = None
     """What a guard's refusal has made of the decision."""
+    evicted: frozenset[str] = frozenset()
+    """The UIDs of the Pods that it has evicted, if a later lane has yet to decide."""
+    seen: Seen = Seen()
+    """This is only kept for :mod:`tests.search.shared_judge`."""
 
 
 class Groups(NamedTuple):
@@ -120,6 +131,18 @@ class MoveFacts(NamedTuple):
     """Whether a user has removed or garbled a record of this move."""
     lacks_image: frozenset[str] = frozenset()
     """The workloads that had a failed pull and no Ready Pod when a sync could last have read them."""
+
+
+class SharedFacts(NamedTuple):
+    """What the moves of a shared workload have done, as :mod:`tests.search.shared_judge` has seen it."""
+
+    ready_before: int = 0
+    """The number of Ready Pods when a sync could last have counted them before the first move."""
+    evicted: frozenset[tuple[str, str]] = frozenset()
+    """The NodeClaim and the name of each healthy Pod that a move in progress has evicted."""
+    sent_back: frozenset[str] = frozenset()
+    over: frozenset[str] = frozenset()
+    """The NodeClaims that have ever recorded that their present move has stopped, goes back, or has ended."""
 
 
 class State(NamedTuple):
@@ -161,11 +184,13 @@ class State(NamedTuple):
     """The time since the beginning of the phase."""
     move: MoveFacts = MoveFacts()
     deployment: Thing | None = None
-    """The Deployment that the graceful drain protects. Its Pods are among the ``apps``."""
+    """The only Deployment. Its Pods are among the ``apps``."""
     has_bad_image: bool = False
-    """Whether new Pods become Ready only on the old node."""
+    """Whether new Pods become Ready only on the old nodes."""
     is_registry_down: bool = False
     """Whether the Pods that cannot become Ready will report a failed pull."""
+    shared: SharedFacts | None = None
+    """This is None unless several moves may share the Deployment."""
 
     def flying(self, flight: Flight | None) -> State:
         """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""

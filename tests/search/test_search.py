@@ -29,6 +29,7 @@ from tests.search.promises import Broken
 from tests.search.repair_beginnings import repair_beginnings
 from tests.search.rest import Rest, whole_pass
 from tests.search.safety_beginnings import SAFETY, safety_beginnings
+from tests.search.shared_beginnings import shared_beginnings
 from tests.search.state import State
 from tests.support.calls import call
 from tests.support.fixtures import NODEPOOL, made
@@ -46,6 +47,9 @@ DISTURBANCES = {
     "a scout is failing": 1, "a canary soaks": 1,
     "an only Pod cannot pull": 1, "a replica cannot pull": 1,
     "a Pod is dead by day": 1, "a Pod is dead in a window": 1,
+    "two shared Pods are starting": 1, "a shared Pod goes back": 0, "two moves share a workload": 0,
+    "a share is full": 0, "a shared workload cannot pull": 0, "two shared Pods are slow": 0,
+    "two shared Pods are late": 0, "a shared scout cannot start": 0,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
@@ -56,7 +60,7 @@ if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
     DISTURBANCES |= {"a workload is broken": 0, "a workload is slow": 0}
     # "A restart is late" stands for the disturbances of a move, and of its return.
     DISTURBANCES |= {"a move is decided": 0, "a scout is starting": 0, "a scout is late": 0}
-    DISTURBANCES |= {"an only Pod cannot pull": 0}
+    DISTURBANCES |= {"an only Pod cannot pull": 0, "two shared Pods are starting": 0}
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
 MOST = int(os.environ.get("NODEROTATION_SEARCH_STATES", str(CUSTOMARY)))
@@ -98,7 +102,13 @@ def _search(name: str) -> Found:
 
 
 def _every_beginning() -> tuple[Beginning, ...]:
-    return (*beginnings(), *safety_beginnings(), *move_beginnings(), *repair_beginnings())
+    return (
+        *beginnings(),
+        *safety_beginnings(),
+        *move_beginnings(),
+        *repair_beginnings(),
+        *shared_beginnings(),
+    )
 
 
 def _named(name: str) -> Beginning:
@@ -156,6 +166,8 @@ def test_a_rotation_that_nothing_disturbs_is_among_what_is_searched() -> None:
         ("a move is decided", ["old"]),
         ("a scout is starting", ["old"]),
         ("a canary soaks", ["old"]),
+        ("two moves share a workload", ["east", "west"]),
+        ("a share is full", ["east", "west", "north"]),
     ],
 )
 def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: list[str]) -> None:
@@ -182,6 +194,16 @@ def test_only_a_workload_that_is_down_goes_back_at_its_first_failed_pull(
 ) -> None:
     end = _settled(_named(name).state, phases=1)
     assert [node_of(pod) for pod in end.apps if pod.name == "cart-of-old"] == [host]
+
+
+@pytest.mark.parametrize("name", ["a shared Pod goes back", "two shared Pods are late"])
+def test_the_promises_of_a_shared_return_are_not_kept_by_doing_nothing(name: str) -> None:
+    state = _named(name).state
+    end = _settled(state, phases=state.phase + 1)
+    assert all(pod.value.ready for pod in end.apps)
+    assert {"east", "west"} <= {claim.name for claim in end.claims if not claim.deleting}
+    assert end.pool is not None
+    assert not end.pool.value.active_lanes
 
 
 def test_the_promises_about_dead_pods_are_not_kept_by_doing_nothing() -> None:

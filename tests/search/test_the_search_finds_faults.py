@@ -16,12 +16,13 @@ import pytest
 
 from hooks import names
 from hooks.cluster import apply
-from hooks.rotation import context, reconcile
+from hooks.rotation import context, move_context, reconcile
 from hooks.rotation.checks.may_move import hazards
 from hooks.rotation.checks.may_move.lasting import LASTING
 from hooks.rotation.checks.may_start import pool_checks
 from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_write import dead_pods, guards, pre_delete
+from hooks.rotation.model import shares
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
@@ -40,7 +41,7 @@ from hooks.rotation.upkeep import halt, setbacks
 from hooks.rotation.upkeep.repair import review
 from hooks.rotation.upkeep.verify import context as verify
 from hooks.sync import deciding
-from tests.search import passes, stop_judge
+from tests.search import passes, shared_judge, stop_judge
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
 from tests.search.explore import Beginning, Search, Trace
@@ -50,6 +51,7 @@ from tests.search.promises import Broken
 from tests.search.repair_beginnings import repair_beginnings
 from tests.search.rest import Rest
 from tests.search.safety_beginnings import safety_beginnings
+from tests.search.shared_beginnings import shared_beginnings
 from tests.support import scene
 
 SOON = 10_000
@@ -374,6 +376,66 @@ def test_a_fault_of_a_move_is_found(
     for where, name, instead in changes:
         monkeypatch.setattr(where, name, instead)
     trace = Search(beginning, disturbances, most=2 * SOON).run().broken
+    assert trace is not None
+    assert trace.promise.startswith(promise)
+    dump(beginning, trace.steps, trace.promise, tmp_path)
+
+
+def _own_replacements_outstanding(workload: Progress) -> int:
+    """Take any healthy new Pod for the replacement of a Pod of this move."""
+    return max(workload.record.pods - len(workload.to_move) - len(workload.healthy), 0)
+
+
+_WITHOUT_RETURNS_BESIDE = (
+    (MovingRotation, "_own_stop", _none),
+    (pre_delete, "return_beside", _none),
+    # This judge would complain first, about the move that continues.
+    (shared_judge, "synced", _none),
+)
+SHARED_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, object], ...]]] = {
+    "shared: more Pods are in rotation": ("a share is full", ((shares, "_fits", _yes),)),
+    "shared: more than a quarter": (
+        "a shared scout cannot start",
+        ((pace, "_spare_pods", lambda _: 2), (pace, "is_scouting", _none)),
+    ),
+    "shared: evicted while a moved Pod fails": (
+        "a shared workload cannot pull",
+        ((pace, "_fails_in_any_move", _none),),
+    ),
+    "shared: deleted before the workload had its Ready Pods": (
+        "two shared Pods are starting",
+        ((Progress, "outstanding", property(_own_replacements_outstanding)),),
+    ),
+    "shared: deleted after another move had gone back": (
+        "two shared Pods are slow",
+        _WITHOUT_RETURNS_BESIDE,
+    ),
+    "shared: evicted after another move had gone back": (
+        "a shared Pod goes back",
+        _WITHOUT_RETURNS_BESIDE,
+    ),
+    "shared: a move continues after another has gone back": (
+        "two shared Pods are slow",
+        ((move_context, "return_beside", _none),),
+    ),
+    "shared: an old node lost its protection": (
+        "two shared Pods are late",
+        ((way_back, "uncordon_old_node", _uncordon_and_unprotect),),
+    ),
+}
+"""For each promise about a shared workload, a beginning and the faults with which it must break."""
+
+
+@pytest.mark.parametrize("promise", SHARED_MUTANTS)
+def test_a_fault_of_a_shared_workload_is_found(
+    promise: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    beginning_name, changes = SHARED_MUTANTS[promise]
+    beginning = next(each for each in shared_beginnings() if each.name == beginning_name)
+    passes.forget()
+    for where, name, instead in changes:
+        monkeypatch.setattr(where, name, instead)
+    trace = Search(beginning, 0, most=2 * SOON).run().broken
     assert trace is not None
     assert trace.promise.startswith(promise)
     dump(beginning, trace.steps, trace.promise, tmp_path)
