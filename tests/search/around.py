@@ -10,7 +10,7 @@ from functools import cache, partial
 from typing import Any, Final, NamedTuple
 
 from hooks import names
-from tests.search import apps, evictions, safety_judge
+from tests.search import apps, budget_edits, evictions, safety_judge
 from tests.search.clock import CLOCK, LAST, in_next_phase, now_of
 from tests.search.deployments import STORE
 from tests.search.judge import FROZEN
@@ -52,6 +52,8 @@ class Rules(NamedTuple):
     on_hold: Thing | None = None
     """The policy with a query that holds."""
     forges_repairs: bool = False
+    without_budgets: Thing | None = None
+    """The policy with ``manageBudgets: false``. A search that has it also edits the budgets."""
 
 
 class Move(NamedTuple):
@@ -282,6 +284,9 @@ def operators(state: State, rules: Rules) -> Iterator[Move]:
             )
     if rules.other_strategies:
         yield from _damages(state, pool)
+    if rules.without_budgets is not None:
+        for name, edited in budget_edits.edits(pool):
+            yield Move(name, 1, partial(after, state, pool=edited))
     if not pool.deleting:
         yield Move("the NodePool is deleted", 1, partial(delete_pool, state, pool))
 
@@ -301,7 +306,7 @@ def rules(**spec: Any) -> Rules:
 
 
 def _policy(state: State, rules: Rules) -> Iterator[Move]:
-    normal, suspended, other_strategies, on_hold, _ = rules
+    normal, suspended, other_strategies, on_hold, _, without_budgets = rules
     if state.policy is not normal:
         yield Move("the policy is as it was", 0, partial(state._replace, policy=normal))
     else:
@@ -309,6 +314,10 @@ def _policy(state: State, rules: Rules) -> Iterator[Move]:
         yield Move("the policy is suspended", 1, partial(state._replace, policy=suspended))
         if on_hold is not None:
             yield Move("a query holds", 1, partial(state._replace, policy=on_hold))
+        if without_budgets is not None:
+            yield Move(
+                "manageBudgets becomes false", 1, partial(state._replace, policy=without_budgets)
+            )
         for other in other_strategies:
             name = f"the strategy becomes {other.obj['spec']['strategy']}"
             yield Move(name, 1, partial(state._replace, policy=other))

@@ -10,7 +10,7 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, Self, TypeAlias
 
 import jsonpatch
 from typing_extensions import override
@@ -112,10 +112,12 @@ class Hands:
         found: Thing | None = part_of(self._state, (group, name))
         return found
 
-    def within(self, _deadline: float) -> Hands:
+    def within(self, deadline: float) -> Self:
+        del deadline
         return self
 
-    def briefly(self, _seconds: float) -> Hands:
+    def briefly(self, seconds: float) -> Self:
+        del seconds
         return self
 
     def residents(self, node: str) -> tuple[Thing, ...]:

@@ -13,8 +13,18 @@ from itertools import combinations
 
 from tests.search import passes
 from tests.search.around import Move, Rules, cluster, helpful, operators, reprieves
+from tests.search.budget_keeper import Fault
 from tests.search.forgeries import forged_repairs, forgeries
-from tests.search.state import ANSWERED, NO_RESULTS, WRITING, Flight, Groups, State, shown
+from tests.search.state import (
+    ANSWERED,
+    NO_RESULTS,
+    WRITING,
+    Flight,
+    Groups,
+    PatchBudgets,
+    State,
+    shown,
+)
 from tests.search.things import Thing
 
 
@@ -23,10 +33,8 @@ def moves(state: State, rules: Rules, *, free: bool = False) -> Iterator[Move]:
     yield from _passes(state, free=free)
     if not free:
         yield from _mishaps(state)
-    if not free and (rules.other_strategies or rules.forges_repairs) and state.old is None:
-        for claims, request, policy in (forged_repairs if rules.forges_repairs else forgeries)(
-            state
-        ):
+    if not free and state.old is None:
+        for claims, request, policy in _forgeries(state, rules):
             forge = partial(passes.begin_forged, state, request, policy)
             yield Move(f"a forged request says that {claims}", 1, forge)
     yield from helpful(state)
@@ -34,6 +42,15 @@ def moves(state: State, rules: Rules, *, free: bool = False) -> Iterator[Move]:
     if not free or _may_be_undone(state.pool, state.nodes, state.policy, rules):
         yield from cluster(state)
         yield from operators(state, rules)
+
+
+def _forgeries(state: State, rules: Rules) -> Iterator[tuple[str, Groups, Thing]]:
+    if rules.forges_repairs:
+        yield from forged_repairs(state)
+    if rules.other_strategies:
+        yield from forgeries(state)
+    if rules.without_budgets is not None and state.pool is not None:
+        yield "manageBudgets is false", shown(state), rules.without_budgets
 
 
 @cache
@@ -91,3 +108,6 @@ def _mishaps(state: State) -> Iterator[Move]:
         yield Move("the hook dies", 1, partial(state._replace, flight=stays, old=None))
     if flight is not None and flight.stage is WRITING and old is None:
         yield Move("the pass times out", 1, partial(state._replace, flight=None, old=flight))
+    if flight is not None and busy and isinstance(flight.jobs[0].write, PatchBudgets):
+        for fault in Fault:
+            yield Move(fault.value, 1, partial(passes.write_on, state, flight, fault))

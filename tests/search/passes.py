@@ -14,10 +14,10 @@ from __future__ import annotations
 import copy
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime
 from functools import partial
 from typing import Any, NamedTuple
 
+from hooks import names
 from hooks.cluster.apply import Applier
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.lists import SharedLists
@@ -25,18 +25,20 @@ from hooks.rotation.context import stop
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.holds import HoldQuery, QueryResult
-from hooks.rotation.model.observation import Observation, RotationSettings, observe
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import EvictDeadPod, Write
+from hooks.rotation.model.writes import DeleteRotatedClaim, EvictDeadPod, EvictPods, Write
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync
 from hooks.sync.deciding import decide_lane, stop_remaining_lanes
-from tests.search import judge, move_judge, repair_judge, shared_judge, stop_judge
+from tests.search import budget_judge, judge, move_judge, repair_judge, shared_judge, stop_judge
 from tests.search.around import removed
+from tests.search.budget_keeper import Fault, budget_reads, keep
 from tests.search.clock import now_of
 from tests.search.evictions import is_denied
 from tests.search.hands import Effect, Reads
 from tests.search.memo import Memo
+from tests.search.observations import observation
 from tests.search.state import (
     ANSWERED,
     ATTACHING,
@@ -45,6 +47,7 @@ from tests.search.state import (
     Flight,
     Groups,
     Job,
+    PatchBudgets,
     Plan,
     Results,
     Seen,
@@ -68,47 +71,74 @@ def forget() -> None:
     """Forget what steps did: the software has been changed (by a mutant)."""
     for memory in (_JOBS, _PLANS, _BEGUN, _DONE, _MADE):
         memory.clear()
+    keep.cache_clear()
 
 
 # --- the hook ---
 
 
-def observation(state: State, request: Groups) -> Observation:
-    """What a request of these groups says."""
-    assert request.pool is not None
-    return observe(
-        datetime.fromisoformat(now_of(state)),
-        request.pool.value,
-        policies=(state.policy.value,) if state.policy is not None else (),
-        claims=(claim.value for claim in request.claims),
-        nodes=(node.value for node in request.nodes),
-        pods=(pod.value for pod in request.pods),
-        settings=RotationSettings(),
-    )
-
-
 def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
     """A request arrives, and the hook decides. Unless it ``remembers``, its earlier results have expired."""
     known = state.remembered if remembers else NO_RESULTS
-    found = _first_lane(state, request, state.policy, known)
+    if state.remembered != known:
+        state = state._replace(remembered=known)
+    reads = budget_reads(state, request, state.policy)
+    if (flight := _before_budget_patch(state, reads)) is not None:
+        return state.flying(flight)
+    notes = () if state.budgets is None else keep(reads, state.pool).annotations
+    state, flight = _begin_lanes(state, request, state.policy)
+    return _turn(state, flight._replace(current=request.pool is state.pool, budget_notes=notes))
+
+
+def _begin_lanes(state: State, request: Groups, policy: Thing | None) -> tuple[State, Flight]:
+    found = _first_lane(state, request, policy, state.remembered)
     move_judge.decided(state, found.jobs)
     repair_judge.decided(state, request, found.jobs)
     state = shared_judge.read(stop_judge.read(state))
-    if state.remembered != known:
-        state = state._replace(remembered=known)
-    flight = Flight(WRITING, found.jobs, found.plan, current=request.pool is state.pool)
+    flight = Flight(WRITING, found.jobs, found.plan)
+    if state.budgets is not None:
+        flight = flight._replace(policy=policy)
     if state.shared is not None:
         flight = flight._replace(seen=Seen(state.pool, state.apps))
         shared_judge.decided(state, flight)
-    return _turn(_remembering(state, found), flight)
+    return _remembering(state, found), flight
 
 
 def begin_forged(state: State, request: Groups, policy: Thing) -> State:
     """A forged request arrives beside the real ones. Like a pass that has timed out, it only writes."""
+    if (flight := _before_budget_patch(state, budget_reads(state, request, policy))) is not None:
+        return state._replace(old=flight)
     found = _first_lane(state, request, policy, NO_RESULTS)
     if not found.jobs:
         return state
     return stop_judge.read(state)._replace(old=Flight(WRITING, found.jobs, found.plan))
+
+
+def _before_budget_patch(state: State, reads: PatchBudgets) -> Flight | None:
+    """The pass that is about to patch the budgets, and then to stop all lanes; None if it needs no patch."""
+    if state.budgets is None or keep(reads, state.pool).stored is None:
+        return None
+    request = reads.request
+    lanes = lanes_to_sync(observation(state._replace(policy=reads.shown_policy), request))
+    *earlier, last = (stop(lane, Reason.STATE_CHANGED) for lane in lanes)
+    plan = _plan(request, lanes, last, tuple(earlier), SharedLists())
+    return Flight(WRITING, (_job(reads),), plan, current=request.pool is state.pool)
+
+
+def _patch_budgets(
+    state: State, flight: Flight, reads: PatchBudgets, fault: Fault | None
+) -> tuple[State, Flight]:
+    """The patch of the budgets goes out. The lanes decide unless the pass learns that it has landed."""
+    kept = keep(reads, state.pool, fault)
+    current = flight.current and kept.stored is None
+    if kept.stored is not None:
+        state = after(budget_judge.patched(state, reads.policy, kept.stored), pool=kept.stored)
+    elif fault is Fault.REFUSED:
+        state = budget_judge.refused(state)
+    if kept.ends_sync:
+        return state, flight._replace(jobs=(), current=current)
+    state, flight = _begin_lanes(state, reads.request, reads.shown_policy)
+    return state, flight._replace(current=current, budget_notes=kept.annotations)
 
 
 def _first_lane(state: State, request: Groups, policy: Thing | None, known: Results) -> Decided:
@@ -170,7 +200,7 @@ def _turn(state: State, flight: Flight) -> State:
     return state.flying(flight) if flight.jobs else _written(state, flight)
 
 
-def _job(write: Write) -> Job:
+def _job(write: Write | PatchBudgets) -> Job:
     key = repr(write)
     found = _JOBS.get(key)
     if found is None:
@@ -194,7 +224,10 @@ def _plan(
     obs, *later = lanes[len(earlier) :]
     update = _update(request, (*earlier, decision))
     observed = tuple((pod.name, pod.uid) for pod in request.pods)
+    # The judge of a start reads the plan's policies, so equal plans under different policies must differ.
+    starts = any(key.endswith(names.ACTIVE_ROTATION) and value for key, value in update)
     rests_on = (
+        obs.policies if starts else None,
         decision.claim, update, decision.placeholder, observed,
         tuple(pod.name for pod in request.pods if not pod.deleting),
         obs.lane.anchor, obs.lane.anchor_uid, obs.pool.deleting,
@@ -221,13 +254,15 @@ def _plan(
     return found
 
 
-def _write(state: State, flight: Flight) -> tuple[State, Flight]:
+def _write(state: State, flight: Flight, fault: Fault | None = None) -> tuple[State, Flight]:
     """The next write of a pass goes out; a guard may stop the pass there.
 
-    No write changes the NodePool, so that its version is still what it was to the pass.
+    No write of a lane changes the NodePool, so that its version is still what it was to the pass.
     """
     job = flight.jobs[0]
-    refusal, effect = _DONE.recalled(job, state, partial(_sent, job))
+    if isinstance(job.write, PatchBudgets):
+        return _patch_budgets(state, flight, job.write, fault)
+    refusal, effect = _DONE.recalled(job, state, partial(_sent, job.write))
     if effect is not None:
         state = _landed(state, flight, job, effect)
     if effect is not None and flight.plan.later:
@@ -239,14 +274,14 @@ def _write(state: State, flight: Flight) -> tuple[State, Flight]:
     return state, flight._replace(jobs=flight.jobs[1:])
 
 
-def _sent(job: Job, reader: Reads) -> tuple[Reason | None, Effect | None]:
+def _sent(write: Write, reader: Reads) -> tuple[Reason | None, Effect | None]:
     recorder = EventRecorder(reader.api, EventCache())
-    return Applier(reader.api, reader, recorder).apply((job.write,)), reader.api.effect
+    return Applier(reader.api, reader, recorder).apply((write,)), reader.api.effect
 
 
-def write_on(state: State, flight: Flight) -> State:
-    """The pass in flight sends its next write."""
-    return _turn(*_write(state, flight))
+def write_on(state: State, flight: Flight, fault: Fault | None = None) -> State:
+    """The pass in flight sends its next write. A ``fault`` befalls only a patch of the budgets."""
+    return _turn(*_write(state, flight, fault))
 
 
 def write_old(state: State, flight: Flight) -> State:
@@ -267,10 +302,8 @@ def _written(state: State, flight: Flight) -> State:
     held = flight.held | {pod.name for pod in made.fresh if judge.may_create(state, pod)}
     if plan.later:
         return _turn(*_next_lane(state, flight._replace(held=held)))
-    done = flight._replace(
-        stage=ANSWERED, update=made.update, listed=made.listed, fresh=made.fresh, stopped=None,
-        held=held, evicted=frozenset(), seen=Seen(),
-    )  # fmt: skip
+    update = made.update + flight.budget_notes
+    done = Flight(ANSWERED, (), plan, update, flight.current, made.listed, made.fresh, held)
     return state.flying(_next(done))
 
 
@@ -303,6 +336,8 @@ def _fresh(manifest: Any) -> Thing:
 
 def _landed(state: State, flight: Flight, job: Job, effect: Effect) -> State:
     judge_of_moves = judge.judge_of_moves(state)
+    if isinstance(job.write, DeleteRotatedClaim | EvictPods):
+        budget_judge.disrupted(state, flight)
     if effect.deletes and effect.claim is not None:
         state = judge.deleted(state, job, effect.claim)
     if effect.event is not None:

@@ -11,11 +11,13 @@ from typing import Final
 from hooks import names
 from hooks.cluster.lists import SharedLists
 from hooks.sync.deciding import decide_lane
-from tests.search import passes, shared_judge, stop_judge
+from tests.search import budget_judge, passes, shared_judge, stop_judge
 from tests.search.around import delete_pool, helpful
+from tests.search.budget_keeper import budget_reads, keep
 from tests.search.clock import CLOCK, LAST, in_next_phase
 from tests.search.hands import reads
 from tests.search.judge import FROZEN, left
+from tests.search.observations import observation
 from tests.search.promises import expect
 from tests.search.repair_judge import is_drifted
 from tests.search.safety_judge import is_halted, must_stay_closed, synced
@@ -26,6 +28,8 @@ CONSTANT: Final = 10
 """Passes after which a constant world is steady."""
 LONGEST: Final = 90
 """Passes to rest, with everything that helps in between."""
+AFTERMATH: Final = 2 * 3600
+"""The seconds after the last phase by which the pause of consolidation after a rotation has ended."""
 
 
 def core(state: State) -> State:
@@ -77,6 +81,7 @@ class Rest:
             synced(state, new)
             stop_judge.synced(state, new)
             shared_judge.synced(state, new)
+            budget_judge.synced(state, new)
             steps.append("pass")
             constant = constant + 1 if new != state else 0
             expect(holds=constant < CONSTANT, promise=f"L2: steps undo each other: {steps[-12:]}")
@@ -100,10 +105,12 @@ class Rest:
         # Only a world with `apps` has verifications, which need the last phases.
         if state.phase < (len(CLOCK) - 1 if state.apps else LAST + 1):
             return in_next_phase(state), "time passes"
+        if state.budgets is not None and state.seconds < AFTERMATH:
+            return state._replace(seconds=AFTERMATH), "hours pass"
         return None
 
     def _at_rest(self, state: State) -> None:
-        found = left(state)
+        found = left(state) + budget_judge.left(state)
         expect(holds=not found, promise=f"L1: left at rest: {', '.join(found)}")
         expect(holds=not _reads_at_rest(state), promise="L2: a steady state asks")
 
@@ -121,10 +128,13 @@ def _reads_at_rest(state: State) -> bool:
         return False
     if any(must_stay_closed(state, pool, node) for node in state.nodes):
         return False
+    if (
+        state.budgets is not None
+        and keep(budget_reads(state, shown(state), state.policy), pool).has_read
+    ):
+        return True
     reader = reads(state)
-    decide_lane(
-        passes.observation(state, shown(state)), reader, SharedLists(), passes.firing_queries
-    )
+    decide_lane(observation(state, shown(state)), reader, SharedLists(), passes.firing_queries)
     return bool(reader.api.looked_at)
 
 

@@ -20,10 +20,21 @@ from tests.search.things import Interned, Thing
 WRITING, ANSWERED, ATTACHING = "writing", "answered", "attaching"
 
 
+class PatchBudgets(NamedTuple):
+    """The patch of the NodePool's disruption budgets, as the request and the reads from which it follows."""
+
+    request: Groups
+    shown_policy: Thing | None
+    pool: Thing | None
+    policy: Thing | None
+    phase: int
+    seconds: int
+
+
 class Job(Interned):
     """One write that a pass has still to send."""
 
-    def __init__(self, _key: str, write: Write) -> None:
+    def __init__(self, _key: str, write: Write | PatchBudgets) -> None:
         self.write = write
 
 
@@ -103,6 +114,10 @@ class Flight(NamedTuple):
     """The UIDs of the Pods that it has evicted, if a later lane has yet to decide."""
     seen: Seen = Seen()
     """This is only kept for :mod:`tests.search.shared_judge`."""
+    budget_notes: tuple[tuple[str, str | None], ...] = ()
+    """The annotations with which the answer records or forgets a refused patch of the budgets."""
+    policy: Thing | None = None
+    """The policy of the request. This is only kept for :mod:`tests.search.budget_judge`."""
 
 
 class Groups(NamedTuple):
@@ -143,6 +158,16 @@ class SharedFacts(NamedTuple):
     sent_back: frozenset[str] = frozenset()
     over: frozenset[str] = frozenset()
     """The NodeClaims that have ever recorded that their present move has stopped, goes back, or has ended."""
+
+
+class BudgetFacts(NamedTuple):
+    """What the last patch of the budgets has done, as :mod:`tests.search.budget_judge` has seen it."""
+
+    added: str = "[]"
+    """The entries that are not the user's, as JSON."""
+    record: str | None = None
+    is_refused: bool = False
+    """Whether a later patch has been refused."""
 
 
 class State(NamedTuple):
@@ -191,6 +216,8 @@ class State(NamedTuple):
     """Whether the Pods that cannot become Ready will report a failed pull."""
     shared: SharedFacts | None = None
     """This is None unless several moves may share the Deployment."""
+    budgets: BudgetFacts | None = None
+    """This is None unless a policy of the search has ``manageBudgets``."""
 
     def flying(self, flight: Flight | None) -> State:
         """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""

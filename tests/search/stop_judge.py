@@ -142,6 +142,10 @@ def synced(state: State, new: State) -> None:
     # A sync that finds a new hold only stores it, which causes the next sync.
     if state.pool.note(names.HOLD) is None and new.pool.note(names.HOLD) is not None:
         return
+    # So does a patch of the budgets or of their record.
+    has_new_record = new.pool.note(names.MANAGED_BUDGETS) != state.pool.note(names.MANAGED_BUDGETS)
+    if has_new_record or new.pool.obj["spec"] != state.pool.obj["spec"]:
+        return
     host = find(new.nodes, OLD_NODE)
     assert host is not None
     is_open = not host.obj["spec"].get("unschedulable") or (OLD_NODE, "cordon") in new.planted

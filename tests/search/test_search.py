@@ -22,6 +22,8 @@ import pytest
 from tests.search.apps import node_of
 from tests.search.around import helpful, rules
 from tests.search.beginnings import beginnings
+from tests.search.budget_beginnings import budget_beginnings
+from tests.search.budget_edits import budgets_in
 from tests.search.explore import Beginning, Search
 from tests.search.fixture import again, dump, file_of, fixture_of
 from tests.search.move_beginnings import move_beginnings
@@ -50,6 +52,8 @@ DISTURBANCES = {
     "two shared Pods are starting": 1, "a shared Pod goes back": 0, "two moves share a workload": 0,
     "a share is full": 0, "a shared workload cannot pull": 0, "two shared Pods are slow": 0,
     "two shared Pods are late": 0, "a shared scout cannot start": 0,
+    "a pause ends before a move": 1, "a pause is over": 2, "a NodePool has no budgets yet": 2,
+    "a move needs a pause": 0,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
@@ -108,6 +112,7 @@ def _every_beginning() -> tuple[Beginning, ...]:
         *move_beginnings(),
         *repair_beginnings(),
         *shared_beginnings(),
+        *budget_beginnings(),
     )
 
 
@@ -204,6 +209,14 @@ def test_the_promises_of_a_shared_return_are_not_kept_by_doing_nothing(name: str
     assert {"east", "west"} <= {claim.name for claim in end.claims if not claim.deleting}
     assert end.pool is not None
     assert not end.pool.value.active_lanes
+
+
+def test_the_promises_about_the_budgets_are_not_kept_by_doing_nothing() -> None:
+    end = _settled(_named("a pause ends before a move").state)
+    assert end.ours == {uid_of("old")}
+    assert end.pool is not None
+    reasons = [each.get("reasons") for each in budgets_in(end.pool)]
+    assert reasons == [None, ["Drifted"], ["Underutilized"]]
 
 
 def test_the_promises_about_dead_pods_are_not_kept_by_doing_nothing() -> None:

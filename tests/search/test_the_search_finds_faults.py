@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -16,14 +16,19 @@ import pytest
 
 from hooks import names
 from hooks.cluster import apply
+from hooks.cluster import budgets as budget_patches
+from hooks.cluster.patches import patch_between
 from hooks.rotation import context, move_context, reconcile
 from hooks.rotation.checks.may_move import hazards
 from hooks.rotation.checks.may_move.lasting import LASTING
 from hooks.rotation.checks.may_start import pool_checks
 from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_write import dead_pods, guards, pre_delete
+from hooks.rotation.disruption import managed
 from hooks.rotation.model import shares
 from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.disruption import Disruption
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.urgent import Repairs
@@ -41,9 +46,11 @@ from hooks.rotation.upkeep import halt, setbacks
 from hooks.rotation.upkeep.repair import review
 from hooks.rotation.upkeep.verify import context as verify
 from hooks.sync import deciding
-from tests.search import passes, shared_judge, stop_judge
+from hooks.sync.budgets import BudgetKeeper
+from tests.search import budget_judge, passes, shared_judge, stop_judge
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
+from tests.search.budget_beginnings import budget_beginnings
 from tests.search.explore import Beginning, Search, Trace
 from tests.search.fixture import again, dump
 from tests.search.move_beginnings import move_beginnings
@@ -53,6 +60,7 @@ from tests.search.rest import Rest
 from tests.search.safety_beginnings import safety_beginnings
 from tests.search.shared_beginnings import shared_beginnings
 from tests.support import scene
+from tests.support.live import Json
 
 SOON = 10_000
 """States within which a fault is found."""
@@ -477,6 +485,113 @@ def test_a_fault_of_a_repair_is_found(promise: str, monkeypatch: pytest.MonkeyPa
     trace = Search(repair_beginnings()[0], disturbances, most=3 * SOON).run().broken
     assert trace is not None
     assert trace.promise.startswith(promise)
+
+
+_CHANGE_TO = vars(managed)["_change_to"]
+_PATCH = vars(BudgetKeeper)["_patch"]
+
+
+def _without_test_of_version(observed: Json, wanted: Json) -> list[Json]:
+    return patch_between(observed, wanted)[1:]
+
+
+def _by_shown_policies(keeper: BudgetKeeper, reader: Any, name: str, _: object, *more: Any) -> Any:
+    return _PATCH(keeper, reader, name, keeper.obs.policies, *more)
+
+
+def _toggling_the_pause(entries: tuple[object, ...], pool: Pool) -> Any:
+    return _CHANGE_TO(entries[:1] if pool.disruption.own[1:] else entries, pool)
+
+
+def _only_additions(entries: tuple[object, ...], pool: Pool) -> Any:
+    return _CHANGE_TO(entries or pool.disruption.own, pool)
+
+
+BUDGET_MUTANTS: dict[str, tuple[str, str, int, tuple[tuple[object, str, object], ...]]] = {
+    "the patch tests no version": (
+        "budgets: a user's entry was changed",
+        "a NodePool has no budgets yet",
+        1,
+        ((budget_patches, "patch_between", _without_test_of_version),),
+    ),
+    "a renewal keeps the old block": (
+        "budgets: an entry was duplicated",
+        "a pause is over",
+        0,
+        ((Disruption, "of_user", property(lambda each: each.budgets)),),
+    ),
+    "the last entry is removed without a default": (
+        "budgets: the list was emptied",
+        "a pause is over",
+        2,
+        ((managed, "DEFAULT_BUDGETS", ()),),
+    ),
+    "a deleted policy ends the block": (
+        "budgets: the block of drift was lifted",
+        "a pause is over",
+        0,
+        ((managed, "_running_out", lambda *_: ()),),
+    ),
+    "a forged request ends the block": (
+        "budgets: the block of drift was lifted",
+        "a pause is over",
+        1,
+        ((BudgetKeeper, "_patch", _by_shown_policies),),
+    ),
+    "the block is not renewed": (
+        "budgets: the block of drift is missing or not renewed",
+        "a pause is over",
+        0,
+        ((managed, "_RENEWALS_PER_LEASE", 1),),
+    ),
+    "manageBudgets: false removes nothing": (
+        "budgets: an entry outlasts manageBudgets: false",
+        "a pause is over",
+        1,
+        ((managed, "_change_to", _only_additions),),
+    ),
+    "a freeze gets no pause": (
+        "budgets: consolidation is not paused",
+        "a NodePool has no budgets yet",
+        0,
+        ((managed, "_stopped_until", _none),),
+    ),
+    "a rotation gets no pause": (
+        "budgets: evicted without a pause",
+        "a move needs a pause",
+        0,
+        # That judge would complain first, at the first sync that changes nothing.
+        ((managed, "_has_successor_in_use", _none), (budget_judge, "synced", _none)),
+    ),
+    "the pause lasts for days": (
+        "L1: left at rest: the pause of consolidation",
+        "a pause is over",
+        0,
+        ((managed, "_AFTERMATH", timedelta(days=2)),),
+    ),
+    "each sync patches the pause": (
+        "L2: steps undo each other",
+        "a move needs a pause",
+        0,
+        ((managed, "_change_to", _toggling_the_pause),),
+    ),
+}
+"""For each fault of the managed budgets, the promise that must break, a beginning and the disturbances."""
+
+
+@pytest.mark.parametrize("mutant", BUDGET_MUTANTS)
+def test_a_fault_of_the_budgets_is_found(
+    mutant: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    promise, beginning_name, disturbances, changes = BUDGET_MUTANTS[mutant]
+    beginning = next(each for each in budget_beginnings() if each.name == beginning_name)
+    passes.forget()
+    for where, name, instead in changes:
+        monkeypatch.setattr(where, name, instead)
+    trace = Search(beginning, disturbances, most=SOON).run().broken
+    assert trace is not None
+    assert trace.promise.startswith(promise)
+    dump(beginning, trace.steps, trace.promise, tmp_path)
 
 
 def _breaks(beginning: Beginning, steps: list[str]) -> str:
