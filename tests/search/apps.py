@@ -12,7 +12,7 @@ from typing import Final
 
 from hooks import names
 from tests.search.clock import now_of
-from tests.search.state import State, find, put
+from tests.search.state import State, drop, find, put
 from tests.search.things import Thing, changed, with_condition
 from tests.support.workloads import fail_to_pull, is_ready, recreate, set_drifted, set_ready
 
@@ -52,8 +52,14 @@ def moved_off(state: State, claim: Thing) -> tuple[Thing, ...]:
     """Return the workloads' Pods after those on the NodeClaim's Node have been recreated on its successor."""
     successor = find(state.claims, claim.note(names.SURGE_CLAIM))
     target = ELSEWHERE if successor is None else successor.obj["status"]["nodeName"]
-    evicted = (pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"])
-    return put(state.apps, *(_recreated(pod, target, now_of(state)) for pod in evicted))
+    evicted = [pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"]]
+    recreated = put(state.apps, *(_recreated(pod, target, now_of(state)) for pod in evicted))
+    return drop(recreated, *(pod.name for pod in evicted if is_detached(pod)))
+
+
+def is_detached(pod: Thing) -> bool:
+    """Return whether the Pod has been taken out of its ReplicaSet, so that nothing would replace it."""
+    return names.DETACHED in pod.obj["metadata"]["labels"]
 
 
 @cache

@@ -10,9 +10,9 @@ from functools import cache, partial
 from typing import Any, Final, NamedTuple
 
 from hooks import names
-from tests.search import apps, budget_edits, evictions, safety_judge
+from tests.search import apps, budget_edits, detaching, evictions, safety_judge
 from tests.search.clock import CLOCK, LAST, in_next_phase, now_of
-from tests.search.deployments import STORE
+from tests.search.deployments import REPLICA_SET
 from tests.search.judge import FROZEN
 from tests.search.move_judge import waits_for_the_scheduler
 from tests.search.promises import LANES, ready
@@ -93,8 +93,9 @@ def _workloads(state: State) -> Iterator[Move]:
         elif state.is_registry_down and apps.node_of(pod) and not apps.reports_error(pod):
             failing = apps.with_failed_pull(pod)
             yield Move(f"the pull of {pod.name} fails", 0, partial(_app, state, failing))
-    for name, new in (*evictions.placements(state), *evictions.rollout_steps(state)):
-        yield Move(name, 0, new._replace)
+    for steps in (detaching.scale_downs, evictions.placements, evictions.rollout_steps):
+        for name, new in steps(state):
+            yield Move(name, 0, new._replace)
     if state.flight is None and waits_for_the_scheduler(state):
         seconds = state.seconds + SCHEDULER_DELAY
         yield Move("some seconds pass", 0, partial(state._replace, seconds=seconds))
@@ -214,7 +215,7 @@ def cluster(state: State) -> Iterator[Move]:
 def _crashes(state: State) -> Iterator[Move]:
     for pod in state.apps:
         # The Deployment's Pods outside the NodePool are alike, so the first stands for all.
-        is_alike = pod.name.startswith(f"{STORE}-of-far") and not pod.name.endswith("-1")
+        is_alike = pod.name.startswith(f"{REPLICA_SET}-far") and not pod.name.endswith("-1")
         if is_ready(pod.obj) and not is_alike:
             yield Move(f"{pod.name} crashes", 1, partial(_app, state, apps.crashed(pod)))
 

@@ -14,6 +14,13 @@ from tests.support.world import template, uid_of
 STORE: Final = "store"
 _HASH: Final = "5c5c5c5c5c"
 REPLICA_SET: Final = f"{STORE}-{_HASH}"
+OWNER: Final = {
+    "apiVersion": "apps/v1",
+    "kind": "ReplicaSet",
+    "name": REPLICA_SET,
+    "uid": uid_of(REPLICA_SET),
+    "controller": True,
+}
 
 
 def store(replicas: int) -> Thing:
@@ -51,9 +58,9 @@ def store_pods(on: str, count: int) -> list[Json]:
     for number in range(1, count + 1):
         pod = replica(STORE, on)
         meta = pod["metadata"]
-        name = f"{meta['name']}-{number}"
+        name = f"{REPLICA_SET}-{on}-{number}"
         meta |= {"name": name, "uid": uid_of(name)}
         meta["labels"][names.POD_TEMPLATE_HASH_LABEL] = _HASH
-        meta["ownerReferences"][0] |= {"name": REPLICA_SET, "uid": uid_of(REPLICA_SET)}
+        meta["ownerReferences"] = [dict(OWNER)]
         pods.append(pod)
     return pods

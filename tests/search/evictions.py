@@ -12,6 +12,7 @@ from functools import cache
 from hooks import names
 from tests.search.apps import ELSEWHERE, node_of
 from tests.search.clock import now_of
+from tests.search.detaching import has_surplus
 from tests.search.state import State, drop, put
 from tests.search.things import Thing, changed, thing, with_spec
 from tests.support.live import POD
@@ -26,6 +27,8 @@ def is_denied(pod: Thing) -> bool:
 
 def after_eviction(state: State, pod: Thing) -> State:
     """Return the state after the API server has received the Pod's eviction."""
+    if has_surplus(state):
+        return state._replace(apps=drop(state.apps, pod.name))
     if not is_denied(pod):
         return state._replace(apps=put(state.apps, replacement_of(pod, now_of(state))))
     assert state.deployment is not None

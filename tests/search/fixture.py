@@ -12,9 +12,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hooks import names
+from hooks.cluster.resources import PODDISRUPTIONBUDGETS
 from tests.search.around import Move
 from tests.search.clock import now_of
 from tests.search.deployments import REPLICA_SET, STORE, replica_set_of
+from tests.search.detaching import pdb
 from tests.search.explore import Beginning
 from tests.search.hands import RESIDENTS
 from tests.search.moves import moves
@@ -102,6 +104,9 @@ def _live(state: State) -> Objects:
         owning[DEPLOYMENT] = _named((state.deployment,), "default/")
     if state.deployment is not None and state.deployment.name == STORE:
         owning[REPLICASET] = {f"default/{REPLICA_SET}": replica_set_of(state.deployment)}
+    if state.min_available:
+        budget = pdb(state.apps, state.min_available)
+        owning[PODDISRUPTIONBUDGETS.plural] = {f"default/{STORE}": budget}
     return owning | {
         POOL: _named(pool),
         CLAIM: _named(state.claims),

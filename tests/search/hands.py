@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any, Final, Self, TypeAlias
 
@@ -19,6 +19,7 @@ from hooks import names
 from hooks.cluster.errors import Conflict, NotFound
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.resources import (
+    AUTOSCALERS,
     DAEMONSETS,
     DECORATORCONTROLLERS,
     DEPLOYMENTS,
@@ -28,7 +29,9 @@ from hooks.cluster.resources import (
     PODDISRUPTIONBUDGETS,
     PODS,
     REPLICASETS,
+    RESOURCEQUOTAS,
     SERVICES,
+    WEBHOOK_CONFIGURATIONS,
     Resource,
 )
 from hooks.rotation.model.nodepool import Pool
@@ -38,6 +41,7 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector, matches
 from tests.search.clock import time_at
 from tests.search.deployments import REPLICA_SET, replica_set_of
+from tests.search.detaching import is_refused, pdb
 from tests.search.evictions import is_denied
 from tests.search.state import State, find
 from tests.search.things import Thing, going, thing
@@ -73,6 +77,7 @@ class Effect:
     evicted_pods: tuple[Thing, ...] = ()
     """The Pods whose evictions were requested, even if the graceful drain denies them."""
     deployment: Thing | None = None
+    patched_pods: tuple[Thing, ...] = ()
 
 
 Part: TypeAlias = tuple[str, str | None]
@@ -150,7 +155,7 @@ class Hands:
         return [pod.obj for pod in self.residents(node)]
 
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        if kind in {DAEMONSETS, JOBS}:
+        if kind in {DAEMONSETS, JOBS, WEBHOOK_CONFIGURATIONS}:
             return None
         deployment = self.whole("deployment")
         if kind is DEPLOYMENTS:
@@ -180,8 +185,10 @@ class Hands:
             return [pool.obj for pool in [self.whole("pool")] if pool is not None]
         if kind is EVENTS:
             return []
+        if kind is PODDISRUPTIONBUDGETS and self.whole("min_available"):
+            return [pdb(self.whole("apps"), self.whole("min_available"))]
         assert kind in {DAEMONSETS, PODS} or (
-            kind in {PODDISRUPTIONBUDGETS, SERVICES} and namespace
+            kind in {AUTOSCALERS, PODDISRUPTIONBUDGETS, RESOURCEQUOTAS, SERVICES} and namespace
         )
         assert not fields or kind.plural == POD
         return []
@@ -210,17 +217,24 @@ class Hands:
     def patch_pod(
         self, namespace: str, name: str, ops: Sequence[Json], *, dry_run: bool = False
     ) -> Json:
-        raise AssertionError(
-            f"Pod {namespace}/{name} was patched without detachPods: {ops} {dry_run}"
-        )
+        assert self.whole("min_available"), f"Pod {name} was patched without detachPods: {ops}"
+        made = self._patched(None if namespace == names.NAMESPACE else self.one("apps", name), ops)
+        if not dry_run:
+            earlier = self.effect or Effect()
+            self.effect = replace(earlier, patched_pods=(*earlier.patched_pods, made))
+        return made.obj
 
     def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
         found = None if namespace == names.NAMESPACE else self.one("apps", name)
         if found is None or found.uid != uid:
             return "the Pod is gone"
+        if self.whole("min_available") and is_refused(
+            found, self.whole("apps"), self.whole("min_available")
+        ):
+            return "the PodDisruptionBudget refuses the eviction"
         if not dry_run:
-            earlier = () if self.effect is None else self.effect.evicted_pods
-            self.effect = Effect(evicted_pods=(*earlier, found))
+            earlier = self.effect or Effect()
+            self.effect = replace(earlier, evicted_pods=(*earlier.evicted_pods, found))
         return "the graceful drain restarts the Deployment" if is_denied(found) else ""
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:

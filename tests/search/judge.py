@@ -14,7 +14,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
-from tests.search import move_judge, repair_judge, safety_judge, shared_judge
+from tests.search import detach_judge, move_judge, repair_judge, safety_judge, shared_judge
 from tests.search.clock import now_of
 from tests.search.hands import WORKLOADS, Hands
 from tests.search.promises import LANES, LIFE, expect, ready
@@ -93,6 +93,7 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
     if state.shared is None:
         apart = all(WORKLOADS[one.name] != WORKLOADS[claim.name] for one in living)
         expect(holds=apart, promise="S5: two nodes of one workload at once")
+    detach_judge.deleted(state, claim)
     state = safety_judge.deleted(state, pool, claim, lane)
     raced = {claim.uid} if _taken_back(state, lane) else set()
     return state._replace(ours=state.ours | {claim.uid}, raced=state.raced | raced)
@@ -316,7 +317,7 @@ def left(state: State) -> list[str]:
     """What of a rotation is still there, apart from what only Karpenter can end."""
     pool = state.pool
     going = pool is None or pool.deleting
-    found = safety_judge.left(state) + move_judge.left(state)
+    found = safety_judge.left(state) + move_judge.left(state) + detach_judge.left(state)
     if pool is not None and not going:
         found += [key for key in pool.notes if key.endswith(ACTIVE_ROTATION_KEYS)]
         found += [pod.name for pod in state.pods if not pod.deleting]

@@ -40,7 +40,7 @@ def _rules(strategy: str) -> Rules:
     )
 
 
-def _successor_is_up(policies: Rules, *pods: Json, has_new_image: bool = False) -> State:
+def successor_is_up(policies: Rules, *pods: Json, has_new_image: bool = False) -> State:
     """Return a state with only the NodeClaim ``old``, which runs these Pods, and its successor."""
     world = scene.running()
     scene.drop(world.claims, "young")
@@ -54,7 +54,7 @@ def _successor_is_up(policies: Rules, *pods: Json, has_new_image: bool = False) 
     return state
 
 
-def _until(state: State, is_reached: Callable[[State], bool]) -> State:
+def until(state: State, is_reached: Callable[[State], bool]) -> State:
     """Return the first state that fits, as the syncs and the surroundings go on undisturbed."""
     for _ in range(LONGEST):
         if is_reached(state):
@@ -64,7 +64,8 @@ def _until(state: State, is_reached: Callable[[State], bool]) -> State:
     raise AssertionError("The syncs do not lead to the beginning.")
 
 
-def _is_decided(state: State) -> bool:
+def is_decided(state: State) -> bool:
+    """Return whether the first lane has decided to delete its node."""
     return state.pool is not None and state.pool.note(names.ACTIVE_ROTATION_STATE) is not None
 
 
@@ -75,14 +76,14 @@ def _successor_is_closed(state: State) -> bool:
 
 def _with_late_scout(policies: Rules, *pods: Json) -> State:
     """Return a state in which the scout has had its time, and in which no Pod starts on a new node."""
-    state = _successor_is_up(policies, *pods, has_new_image=True)
-    return in_next_phase(_until(state._replace(has_bad_image=True), _successor_is_closed))
+    state = successor_is_up(policies, *pods, has_new_image=True)
+    return in_next_phase(until(state._replace(has_bad_image=True), _successor_is_closed))
 
 
 def _with_failing_scout(policies: Rules, *pods: Json) -> State:
     """Return a state in which the scout reports an error, and still has time to recover."""
-    state = _successor_is_up(policies, *pods, has_new_image=True)
-    state = _until(state._replace(has_bad_image=True), _successor_is_closed)
+    state = successor_is_up(policies, *pods, has_new_image=True)
+    state = until(state._replace(has_bad_image=True), _successor_is_closed)
     (scout,) = unready(state)
     # The fault is the node's. After a fault of the registry, an only Pod would have no time left.
     failing = changed(scout, lambda pod: fail_to_pull(pod, "no space left"))
@@ -91,8 +92,8 @@ def _with_failing_scout(policies: Rules, *pods: Json) -> State:
 
 def _without_registry(policies: Rules, *pods: Json) -> State:
     """Return a state in which the scout is on the successor, and is about to fail its pull."""
-    state = _successor_is_up(policies, *pods, has_new_image=True)
-    state = _until(state._replace(has_bad_image=True), _successor_is_closed)
+    state = successor_is_up(policies, *pods, has_new_image=True)
+    state = until(state._replace(has_bad_image=True), _successor_is_closed)
     return state._replace(is_registry_down=True)
 
 
@@ -106,17 +107,17 @@ def move_beginnings() -> tuple[Beginning, ...]:
     move_first, surge = _rules("MoveFirst"), _rules("Surge")
     cart, mail = replica("cart", "old"), replica("mail", "old")
     second = sibling(replica("cart", "old"))
-    replicas = _successor_is_up(move_first, cart, second)
-    scouts = _successor_is_up(move_first, cart, mail, has_new_image=True)
-    canary = _successor_is_up(move_first, cart, has_new_image=True)
+    replicas = successor_is_up(move_first, cart, second)
+    scouts = successor_is_up(move_first, cart, mail, has_new_image=True)
+    canary = successor_is_up(move_first, cart, has_new_image=True)
     return (
-        Beginning("a canary soaks", _until(canary, _is_soaking), move_first),
+        Beginning("a canary soaks", until(canary, _is_soaking), move_first),
         Beginning("a scout is failing", _with_failing_scout(move_first, cart, mail), move_first),
         Beginning("an only Pod cannot pull", _without_registry(move_first, cart, mail), move_first),
         Beginning("a replica cannot pull", _without_registry(move_first, cart, second), move_first),
-        Beginning("a move is decided", _until(replicas, _is_decided), move_first),
-        Beginning("a scout is starting", _until(scouts, _successor_is_closed), move_first),
+        Beginning("a move is decided", until(replicas, is_decided), move_first),
+        Beginning("a scout is starting", until(scouts, _successor_is_closed), move_first),
         Beginning("a scout is late", _with_late_scout(move_first, cart, mail), move_first),
         Beginning("a restart is late", _with_late_scout(move_first, only_pod("old")), move_first),
-        Beginning("a surge is decided", _until(_successor_is_up(surge, cart), _is_decided), surge),
+        Beginning("a surge is decided", until(successor_is_up(surge, cart), is_decided), surge),
     )

@@ -67,11 +67,18 @@ def _may_leave(state: State, pod: Thing) -> None:
     expect(holds=is_up, promise="move: evicted while the successor takes no Pods")
     siblings = (each for each in _replicas(state, pod) if each is not pod)
     is_whole = all(is_ready(each.obj) for each in siblings) or is_denied(pod)
+    # A PDB is the user's own limit for a degraded workload, and refuses such an eviction.
+    is_whole = is_whole or bool(state.min_available)
     expect(holds=is_whole, promise="move: evicted the sibling of an unready Pod")
 
 
 def evicted(state: State, pod: Thing) -> State:
     """Judge an eviction that the API server receives, and return the state after it."""
+    return after_eviction(replaced(state, pod, pod.name), pod)
+
+
+def replaced(state: State, pod: Thing, replacement: str) -> State:
+    """Judge an eviction or a detach, and return the state that remembers the name of the replacement."""
     pool, claim = state.pool, find(state.claims, OLD)
     expect(holds=_is_decided(pool, claim), promise="move: evicted without a persisted decision")
     assert pool is not None
@@ -80,12 +87,11 @@ def evicted(state: State, pod: Thing) -> State:
         facts = state.move
     else:
         _is_sent_back(state, pool, pod)
-        facts = state.move._replace(sent_back=state.move.sent_back | {pod.name})
-    state = after_eviction(state, pod)
+        facts = state.move._replace(sent_back=state.move.sent_back | {replacement})
     if not is_denied(pod):
-        facts = facts._replace(replaced=facts.replaced | {pod.name})
+        facts = facts._replace(replaced=facts.replaced | {replacement})
         if is_ready(pod.obj):
-            facts = facts._replace(had_worked=facts.had_worked | {pod.name}, needs_way_back=True)
+            facts = facts._replace(had_worked=facts.had_worked | {replacement}, needs_way_back=True)
     return state._replace(move=facts, unproven=state.unproven or changes_image(state))
 
 

@@ -31,7 +31,16 @@ from hooks.rotation.model.writes import DeleteRotatedClaim, EvictDeadPod, EvictP
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync
 from hooks.sync.deciding import decide_lane, stop_remaining_lanes
-from tests.search import budget_judge, judge, move_judge, repair_judge, shared_judge, stop_judge
+from tests.search import (
+    budget_judge,
+    detach_judge,
+    judge,
+    move_judge,
+    repair_judge,
+    shared_judge,
+    stop_judge,
+)
+from tests.search.apps import is_detached
 from tests.search.around import removed
 from tests.search.budget_keeper import Fault, budget_reads, keep
 from tests.search.clock import now_of
@@ -353,7 +362,9 @@ def _landed(state: State, flight: Flight, job: Job, effect: Effect) -> State:
         judge.protected(state, effect.node)
     judge_of_evictions = repair_judge if isinstance(job.write, EvictDeadPod) else judge_of_moves
     for pod in effect.evicted_pods:
-        state = judge_of_evictions.evicted(state, pod)
+        state = (detach_judge if is_detached(pod) else judge_of_evictions).evicted(state, pod)
+    for pod in effect.patched_pods:
+        state = detach_judge.patched(state, pod)
     if effect.deployment is not None:
         state = state._replace(deployment=effect.deployment)
     if effect.deleted_pod is not None:

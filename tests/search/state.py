@@ -218,6 +218,8 @@ class State(NamedTuple):
     """This is None unless several moves may share the Deployment."""
     budgets: BudgetFacts | None = None
     """This is None unless a policy of the search has ``manageBudgets``."""
+    min_available: int = 0
+    """How many Ready Pods the Deployment's PDB requires. With 0, it has no PDB."""
 
     def flying(self, flight: Flight | None) -> State:
         """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""

@@ -24,6 +24,7 @@ from tests.search.around import helpful, rules
 from tests.search.beginnings import beginnings
 from tests.search.budget_beginnings import budget_beginnings
 from tests.search.budget_edits import budgets_in
+from tests.search.detach_beginnings import detach_beginnings
 from tests.search.explore import Beginning, Search
 from tests.search.fixture import again, dump, file_of, fixture_of
 from tests.search.move_beginnings import move_beginnings
@@ -53,7 +54,8 @@ DISTURBANCES = {
     "a share is full": 0, "a shared workload cannot pull": 0, "two shared Pods are slow": 0,
     "two shared Pods are late": 0, "a shared scout cannot start": 0,
     "a pause ends before a move": 1, "a pause is over": 2, "a NodePool has no budgets yet": 2,
-    "a move needs a pause": 0,
+    "a move needs a pause": 0, "a PDB keeps both Pods": 1, "a PDB keeps one Pod": 1,
+    "the second Pod is late": 1, "an extra Pod is late": 1,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
@@ -65,6 +67,12 @@ if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
     # "A restart is late" stands for the disturbances of a move, and of its return.
     DISTURBANCES |= {"a move is decided": 0, "a scout is starting": 0, "a scout is late": 0}
     DISTURBANCES |= {"an only Pod cannot pull": 0, "two shared Pods are starting": 0}
+    # "The second Pod is late" stands for the disturbances of a detached Pod.
+    DISTURBANCES |= {
+        "a PDB keeps both Pods": 0,
+        "a PDB keeps one Pod": 0,
+        "an extra Pod is late": 0,
+    }
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
 MOST = int(os.environ.get("NODEROTATION_SEARCH_STATES", str(CUSTOMARY)))
@@ -113,6 +121,7 @@ def _every_beginning() -> tuple[Beginning, ...]:
         *repair_beginnings(),
         *shared_beginnings(),
         *budget_beginnings(),
+        *detach_beginnings(),
     )
 
 
@@ -173,6 +182,8 @@ def test_a_rotation_that_nothing_disturbs_is_among_what_is_searched() -> None:
         ("a canary soaks", ["old"]),
         ("two moves share a workload", ["east", "west"]),
         ("a share is full", ["east", "west", "north"]),
+        ("a PDB keeps one Pod", ["old"]),
+        ("a PDB keeps both Pods", ["old"]),
     ],
 )
 def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: list[str]) -> None:
@@ -209,6 +220,20 @@ def test_the_promises_of_a_shared_return_are_not_kept_by_doing_nothing(name: str
     assert {"east", "west"} <= {claim.name for claim in end.claims if not claim.deleting}
     assert end.pool is not None
     assert not end.pool.value.active_lanes
+
+
+@pytest.mark.parametrize(
+    ("name", "hosts"),
+    [
+        ("an extra Pod is late", ["node-far", "node-old"]),
+        ("the second Pod is late", ["node-old", "node-new"]),
+    ],
+)
+def test_a_return_gives_the_detached_pod_back(name: str, hosts: list[str]) -> None:
+    state = _named(name).state
+    end = _settled(state, phases=state.phase + 1)
+    assert [node_of(pod) for pod in end.apps] == hosts
+    assert all(pod.value.ready and not pod.value.detached for pod in end.apps)
 
 
 def test_the_promises_about_the_budgets_are_not_kept_by_doing_nothing() -> None:

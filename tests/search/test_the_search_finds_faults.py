@@ -51,6 +51,7 @@ from tests.search import budget_judge, passes, shared_judge, stop_judge
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
 from tests.search.budget_beginnings import budget_beginnings
+from tests.search.detach_beginnings import detach_beginnings
 from tests.search.explore import Beginning, Search, Trace
 from tests.search.fixture import again, dump
 from tests.search.move_beginnings import move_beginnings
@@ -379,12 +380,7 @@ def test_a_fault_of_a_move_is_found(
 ) -> None:
     beginning_name, disturbances, changes = MOVE_MUTANTS[promise]
     beginning = next(each for each in move_beginnings() if each.name == beginning_name)
-    # The real syncs have led up to the beginning, and what they did must not be recalled.
-    passes.forget()
-    for where, name, instead in changes:
-        monkeypatch.setattr(where, name, instead)
-    trace = Search(beginning, disturbances, most=2 * SOON).run().broken
-    assert trace is not None
+    trace = _broken_by(changes, beginning, disturbances, monkeypatch)
     assert trace.promise.startswith(promise)
     dump(beginning, trace.steps, trace.promise, tmp_path)
 
@@ -440,11 +436,7 @@ def test_a_fault_of_a_shared_workload_is_found(
 ) -> None:
     beginning_name, changes = SHARED_MUTANTS[promise]
     beginning = next(each for each in shared_beginnings() if each.name == beginning_name)
-    passes.forget()
-    for where, name, instead in changes:
-        monkeypatch.setattr(where, name, instead)
-    trace = Search(beginning, 0, most=2 * SOON).run().broken
-    assert trace is not None
+    trace = _broken_by(changes, beginning, 0, monkeypatch)
     assert trace.promise.startswith(promise)
     dump(beginning, trace.steps, trace.promise, tmp_path)
 
@@ -585,13 +577,77 @@ def test_a_fault_of_the_budgets_is_found(
 ) -> None:
     promise, beginning_name, disturbances, changes = BUDGET_MUTANTS[mutant]
     beginning = next(each for each in budget_beginnings() if each.name == beginning_name)
+    trace = _broken_by(changes, beginning, disturbances, monkeypatch)
+    assert trace.promise.startswith(promise)
+    dump(beginning, trace.steps, trace.promise, tmp_path)
+
+
+_CANDIDATES = vars(pace)["_candidates"]
+
+
+def _all_pods_to_move(rotation: MovingRotation) -> frozenset[str]:
+    return frozenset(pod.key for each in rotation.workloads for pod in each.to_move)
+
+
+def _detached_first(reader: object, workload: Progress, hung: object) -> list[object]:
+    return [*workload.detached, *_CANDIDATES(reader, workload, hung)]
+
+
+DETACH_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]] = {
+    "detach: a second Pod of the old node was detached": (
+        "a PDB keeps both Pods",
+        0,
+        ((MovingRotation, "pods_to_detach", property(_all_pods_to_move)),),
+    ),
+    "detach: the extra Pod was evicted before its siblings": (
+        "a PDB keeps both Pods",
+        0,
+        ((pace, "_candidates", _detached_first),),
+    ),
+    "detach: deleted a node whose drain would violate the PDB": (
+        "a PDB keeps one Pod",
+        0,
+        ((Progress, "is_done", True), (guards, "find_delete_objection", _none)),
+    ),
+    "move: evicted under a freeze": (
+        "a PDB keeps one Pod",
+        1,
+        ((eviction, "_interruption", _none),),
+    ),
+    "L1: left at rest: detached Pod": (
+        "an extra Pod is late",
+        0,
+        ((apply, "restore_patch", _no_hazards),),
+    ),
+}
+"""For each promise of a detach, a beginning, the disturbances and the faults with which it must break."""
+
+
+@pytest.mark.parametrize("promise", DETACH_MUTANTS)
+def test_a_fault_of_a_detach_is_found(
+    promise: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    beginning_name, disturbances, changes = DETACH_MUTANTS[promise]
+    beginning = next(each for each in detach_beginnings() if each.name == beginning_name)
+    trace = _broken_by(changes, beginning, disturbances, monkeypatch)
+    assert trace.promise.startswith(promise)
+    dump(beginning, trace.steps, trace.promise, tmp_path)
+
+
+def _broken_by(
+    changes: tuple[tuple[object, str, object], ...],
+    beginning: Beginning,
+    disturbances: int,
+    monkeypatch: pytest.MonkeyPatch,
+) -> Trace:
+    """Return the first trace that breaks a promise, once the changes have been made to the software."""
+    # The real syncs have led up to the beginning, and what they did must not be recalled.
     passes.forget()
     for where, name, instead in changes:
         monkeypatch.setattr(where, name, instead)
-    trace = Search(beginning, disturbances, most=SOON).run().broken
+    trace = Search(beginning, disturbances, most=2 * SOON).run().broken
     assert trace is not None
-    assert trace.promise.startswith(promise)
-    dump(beginning, trace.steps, trace.promise, tmp_path)
+    return trace
 
 
 def _breaks(beginning: Beginning, steps: list[str]) -> str:
