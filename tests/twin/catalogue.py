@@ -440,7 +440,9 @@ def local_volume(app: App, cpu: str = LARGE) -> None:
 
     def bind(pod: Object) -> None:
         if (node := node_of(pod)) and not volume_name():
-            host = {"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}
+            # With KWOK, this label differs from the Node's name.
+            hostname = labels_of(app.api.get("Node", node))["kubernetes.io/hostname"]
+            host = {"key": "kubernetes.io/hostname", "operator": "In", "values": [hostname]}
             affinity = {"required": {"nodeSelectorTerms": [{"matchExpressions": [host]}]}}
             spec = {"local": {"path": "/data"}, "nodeAffinity": affinity}
             app.create("v1", "PersistentVolume", spec, name=f"{app.name}-{node}", namespace="")
