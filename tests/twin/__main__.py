@@ -15,10 +15,8 @@ import click
 import structlog
 
 from noderotation.simulator.cluster.objects import name_of
-from tests.support.known_failures import KnownFailure, unexpected
 from tests.twin.clusters import Group, Setup
 from tests.twin.drawing import draw_cluster, draw_still_cluster, group_of, is_large
-from tests.twin.known_breaches import KNOWN_BREACHES
 from tests.twin.measures import ROTATED, explained_outages, missed_targets
 from tests.twin.playing import play_all
 from tests.twin.report import report
@@ -103,16 +101,8 @@ def _run(
     return sorted(results, key=lambda result: result.seed)
 
 
-def _known_breaches(result: Result) -> Sequence[KnownFailure]:
-    return KNOWN_BREACHES.get((result.variant, result.seed), ())
-
-
 def _problems(results: Sequence[Result]) -> list[str]:
-    problems = [
-        f"seed {result.seed}: {text}"
-        for result in results
-        for text in unexpected(result.breaches, _known_breaches(result))
-    ]
+    problems = [f"seed {result.seed}: {text}" for result in results for text in result.breaches]
     if len(results) >= _FEWEST_TO_COMPARE:
         problems += missed_targets(sums(results, Setup.NODEROTATION), sums(results, Setup.ALONE))
     return problems
@@ -174,9 +164,6 @@ def main(
         name = "-".join(filter(None, (group, variant.name)))
         results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, name)
     click.echo("\n".join((*report(results), "")))
-    for result in results:
-        for known in _known_breaches(result):
-            click.echo(f"Known failure in seed {result.seed}: {known.cause}")
     problems = _problems(results)
     click.echo("\n".join(("", *problems, "FAILED" if problems else "passed")))
     sys.exit(bool(problems))

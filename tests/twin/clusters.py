@@ -155,6 +155,14 @@ class Cluster:
             if not (self.exclusion and self.exclusion.start <= day < self.exclusion.end)
         ]
 
+    def last_window(self, deadline: datetime) -> Period:
+        """Return the usable part of the last window in which a rotation can finish by the deadline."""
+        pulls = self.features.get("prePull", {}).get("enabled", False)
+        last_start = deadline - (self.grace or HOUR) - (27 if pulls else 17) * MINUTE
+        last_start -= self.deregistration
+        start, end = max(each for each in self.windows if each.start + MINUTE <= last_start)
+        return Period(start, min(end, last_start))
+
 
 def go(span: timedelta) -> str:
     """Return the span as a Go duration."""

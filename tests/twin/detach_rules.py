@@ -19,11 +19,29 @@ from tests.twin.clusters import HOUR, MINUTE
 from tests.twin.timeline import Life, Timeline, is_serving, node_of, time_of
 
 _LONGEST_TRIAL = HOUR
-"""How long a dead Pod may stay detached. No Pod of the catalogue that recovers at all takes so long."""
+"""How long a dead Pod may stay detached. No Pod of the catalogue that recovers at all takes so long.
+
+Its label is restored if its replacement fails too. See
+docs/reference/safety.md#a-pdb-that-allows-no-eviction.
+"""
 
 
 def is_detached(pod: Obj) -> bool:
     return "noderotation.io/detached" in labels_of(pod)
+
+
+def can_be_detached(run: Timeline, pod: Obj, at: datetime) -> bool:
+    """Return whether ``safety.detachPods`` can give the Pod's workload an extra Pod.
+
+    See docs/reference/safety.md#a-pdb-that-allows-no-eviction.
+    """
+    app = namespace_of(pod)
+    if not run.cluster.features.get("safety", {}).get("detachPods"):
+        return False
+    # Each quota of the catalogue is full.
+    if run.before("ResourceQuota", at, app):
+        return False
+    return any(not each["spec"].get("paused") for each in run.before("Deployment", at, app))
 
 
 def misused_detaches(run: Timeline) -> Iterator[str]:
@@ -66,7 +84,10 @@ def _was_refused(run: Timeline, pod: Obj, at: datetime) -> bool:
 
 
 def _end_of_need(run: Timeline, pod: Life, move_ended: datetime) -> datetime:
-    """Return until when the Pod may stay detached. The drain of its node evicts it instead."""
+    """Return until when the Pod may stay detached. The drain of its node evicts it instead.
+
+    See docs/reference/safety.md#a-pdb-that-allows-no-eviction.
+    """
     drains = (each for each in run.drains if each.node == node_of(pod[-1].obj))
     return max((move_ended, *(each.gone for each in drains if each.at <= move_ended))) + MINUTE
 

@@ -12,7 +12,10 @@ from tests.twin.timeline import Drain, Move, Timeline, is_serving, node_of
 
 _EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
 _TIMEOUT = 10 * MINUTE
-"""The graceful drain's default ``rolloutTimeout``."""
+"""The graceful drain's default ``rolloutTimeout``, after which it lets a Deployment's last Pod be evicted.
+
+See docs/guides/drain.md#several-replicas.
+"""
 
 
 def _is_taken_out(node: Obj | None) -> bool:
@@ -25,17 +28,34 @@ def _is_being_emptied(run: Timeline, node: str, at: datetime) -> bool:
     return is_moving or any(drain.node == node and drain.at <= at for drain in run.drains)
 
 
+def _has_a_warning(run: Timeline, rotation: Drain | Move) -> bool:
+    """Return whether a Warning has said, since the rotation's start, that the node does not wait."""
+    claim = name_of(rotation.claim[0].obj)
+    started = max(
+        each.at for each in run.attempts if each.claim == claim and each.at <= rotation.at
+    )
+    for life in run.lives("Event"):
+        event = life[-1].obj
+        is_excuse = event["reason"] in {"DeregistrationSkipped", "ForcefulFallback"}
+        # A Node's name contains the name of its NodeClaim.
+        if is_excuse and claim in event["message"] and life[-1].at >= started:
+            return True
+    return False
+
+
 def load_balancer_faults(run: Timeline) -> Iterator[str]:
-    """Yield each drain or move that did not wait, each Service that was cut off, and each label left."""
+    """Yield each drain or move that did not wait, each Service that was cut off, and each label left.
+
+    A Warning excuses only the rotation that it belongs to. See
+    docs/guides/before-the-drain.md#when-the-wait-is-skipped.
+    """
     nodes, delay = {name_of(e[0].obj): e for e in run.lives("Node")}, run.cluster.deregistration
-    excuses = " ".join((*run.messages("DeregistrationSkipped"), *run.messages("ForcefulFallback")))
     rotations: list[Drain | Move] = [drain for drain in run.drains if drain.rotated]
     for drain in (*rotations, *run.moves) if delay else ():
         waited = all(
             _is_taken_out(nodes[drain.node].before(at)) for at in (drain.at - delay, drain.at)
         )
-        # A Node's name contains the name of its NodeClaim.
-        if not waited and name_of(drain.claim[0].obj) not in excuses:
+        if not waited and not _has_a_warning(run, drain):
             yield f"{drain} neither waited for its load balancers nor had a Warning"
     for name, life in nodes.items():
         for change in (change for change in life if _is_taken_out(change.obj)):

@@ -8,10 +8,11 @@ from datetime import datetime
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES, listed
 from noderotation.simulator.cluster.durations import timedelta_of
-from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of, namespace_of
 from tests.twin.clusters import HOUR
+from tests.twin.detach_rules import can_be_detached
 from tests.twin.standstill import outdated_since, uncalled_pages
-from tests.twin.timeline import Timeline, is_work, node_of
+from tests.twin.timeline import Timeline, is_protected, is_serving, is_work, node_of
 
 
 def unfinished_business(run: Timeline) -> list[str]:
@@ -30,7 +31,7 @@ def _late_patches(run: Timeline) -> Iterator[str]:
         drifted = life.first(lambda claim: is_true(claim, "Drifted"))
         later = (e for e in run.cluster.windows if drifted and e.start >= drifted.at + deadline)
         window = next(later, None)
-        # A move continues for an hour after its window.
+        # A move continues for an hour after its window. See docs/reference/safety.md#stopping.
         if window is None or (end := window.end + HOUR) > run.cluster.end:
             continue
         claim = life.before(end)
@@ -63,9 +64,16 @@ def hours_to_patch_movable_nodes(run: Timeline) -> float:
 
 
 def _is_excuse(run: Timeline, pod: Obj, at: datetime) -> bool:
-    """Return whether the Pod cannot start elsewhere, or may never be forced."""
+    """Return whether the Pod cannot start elsewhere, or may never be forced.
+
+    See docs/reference/limits.md#an-app-that-cannot-start-elsewhere-keeps-its-node-unpatched. Without a
+    ``terminationGracePeriod``, a forced drain could not finish (docs/reference/safety.md#the-last-chance).
+    """
     image = pod["spec"]["containers"][0]["image"]
     if any(image in listed(node, MISSING_IMAGES) for node in run.before("Node", at)):
         return True
-    # Without a terminationGracePeriod, nothing can force a Pod.
-    return run.cluster.grace is None and run.is_blocked(pod, at)
+    if run.cluster.grace is not None or not run.is_blocked(pod, at):
+        return False
+    # An extra Pod opens the PDB of a healthy Deployment, so nothing has to be forced.
+    is_healthy = all(map(is_serving, run.before("Pod", at, namespace_of(pod))))
+    return is_protected(pod, at) or not (is_healthy and can_be_detached(run, pod, at))

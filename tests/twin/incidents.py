@@ -25,6 +25,7 @@ from tests.twin.timeline import (
     DO_NOT_DISRUPT,
     DORMANT,
     GOOD_IMAGE,
+    OPTED_OUT,
     breaks,
     is_service,
     is_serving,
@@ -338,6 +339,13 @@ def broken_tenant(app: App, lasts: timedelta) -> None:
     app.after(HOUR, lose_image)
 
 
+def opt_out(app: App, node: Object, lasts: timedelta) -> None:
+    """A user gives the Node ``do-not-disrupt`` for a while."""
+    for key in (OPTED_OUT, DO_NOT_DISRUPT):
+        app.annotate(node, key, "true")
+        app.after(lasts, partial(app.annotate, node, key, None))
+
+
 @entry(INCIDENTS)
 def lost_database(app: App) -> None:
     """A good image arrives. At noon after its Pods have moved, a retired app loses its database.
@@ -357,8 +365,7 @@ def lost_database(app: App) -> None:
         nodes = (node for node in app.api.find("Node") if pool_of(node) == app.pool)
         others = [node for node in nodes if name_of(node) not in hosts]
         for node in sorted(others, key=time_of)[:1]:
-            app.annotate(node, DO_NOT_DISRUPT, "true")
-            app.after(app.until(12 * HOUR), partial(app.annotate, node, DO_NOT_DISRUPT, None))
+            opt_out(app, node, app.until(12 * HOUR))
 
     app.deploy(2)
     _when_replaced_at_night(app, timedelta(0), protect_a_node_until_noon)

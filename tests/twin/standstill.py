@@ -62,14 +62,16 @@ def measure_standstill(run: Timeline) -> dict[str, float]:
 
 
 def uncalled_pages(run: Timeline) -> list[Page]:
-    """Return noderotation's pages that came without an outage, a bad node, or a stuck node's expiry.
+    """Return noderotation's pages without an outage that they name, a bad node, or a stuck node's expiry.
 
-    The rule knows the faults of the run, and reads nothing that noderotation has concluded.
+    The rule knows the faults of the run, and reads nothing that noderotation has concluded. See
+    docs/reference/limits.md#it-can-page-while-nothing-is-down.
     """
-    down = [period for _, period in outages(run)]
+    down = list(outages(run))
     uncalled = []
     for page in run.pages:
-        if page.alert == OWN_ALARM or any(start <= page.at <= end for start, end in down):
+        is_down = (app for app, (start, end) in down if start <= page.at <= end)
+        if page.alert == OWN_ALARM or page.names_any_of(list(is_down)):
             continue
         if not _has_bad_node(run, page) and not _stuck_node_expires(run, page):
             uncalled.append(page)

@@ -89,17 +89,20 @@ def test_a_weekend_image_fails_on_the_third_day_and_is_pinned_after_half_an_hour
     assert all(30 * MINUTE < end - start < 40 * MINUTE for start, end in by_the_load)
 
 
-@pytest.mark.slow
 def test_only_an_image_that_no_soak_could_reveal_may_cost_several_nodes() -> None:
-    def lost(incident: Arrival) -> int:
+    """The run has no soak. It is judged as if it had one, and as it is."""
+
+    def lost(incident: Arrival) -> tuple[int, int]:
         apps = (each._replace(after=each.after - 8 * HOUR) for each in singles(2))
         cluster = cluster_of(*apps, incident, until=LOAD - MONDAY + MINUTE, drift={})
         run = play(cluster)
         assert len(run.bad_nodes) == 2
-        return len(nodes_lost_to_bad_nodes(run))
+        without_a_soak = len(nodes_lost_to_bad_nodes(run))
+        run.cluster = replace(cluster, features=cluster.features | {"drift": {"soak": "20h"}})
+        return len(nodes_lost_to_bad_nodes(run)), without_a_soak
 
-    assert lost(app(incidents.weekend_image, 13 * HOUR)) == 0
-    assert lost(app(incidents.weak_image, 2 * DAY + 13 * HOUR)) == 2
+    assert lost(app(incidents.weekend_image, 13 * HOUR)) == (0, 0)
+    assert lost(app(incidents.weak_image, 2 * DAY + 13 * HOUR)) == (2, 0)
 
 
 def test_one_replica_fails_on_a_good_image() -> None:

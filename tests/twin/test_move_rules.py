@@ -72,6 +72,24 @@ def test_the_verdict_notices_a_long_outage_after_an_eviction() -> None:
     assert len(list(long_outages_after_evictions(run))) == 1
 
 
+def test_a_pod_that_can_start_on_no_node_may_stay_down_only_without_the_graceful_drain() -> None:
+    cluster = replace(MOVE_FIRST, arrivals=[app(catalogue.unrestartable, repair=NEVER)])
+    run = judged(replace(cluster, graceful_drain=False))
+    (outage,) = long_outages(run)
+    assert limit_of(run, outage)
+    run.cluster = cluster
+    assert limit_of(run, outage) is None
+
+
+def test_a_pod_may_be_taken_for_one_with_a_lock_only_on_its_last_chance() -> None:
+    arrivals = [app(catalogue.unrestartable, repair=NEVER), app(catalogue.packed, 15 * HOUR)]
+    run = judged(replace(MOVE_FIRST, arrivals=arrivals, duration=MOVE_FIRST.duration + DAY))
+    (outage,) = long_outages(run)
+    assert limit_of(run, outage)
+    run.cluster = replace(run.cluster, reserve=DAY)
+    assert limit_of(run, outage) is None
+
+
 def test_the_verdict_names_the_limit_if_a_pdb_keeps_the_failed_pod() -> None:
     def guarded_database(it: App) -> None:
         it.deploy(1, kind="StatefulSet")

@@ -1,4 +1,4 @@
-"""Tests the tables of ``make twin``, its saved results, and its treatment of known breaches."""
+"""Tests the tables of ``make twin``, and its saved results."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from pathlib import Path
 
 from click.testing import CliRunner
 
-from tests.support.known_failures import KnownFailure, unexpected
 from tests.twin.__main__ import main
 from tests.twin.clusters import Group, Setup
 from tests.twin.measures import OUTAGE, OVER_MAX_AGE
@@ -90,12 +89,3 @@ def test_saved_results_are_judged_again_and_a_rerun_replaces_its_seed(tmp_path: 
     passed = CliRunner().invoke(main, [f"--read={first}", f"--read={rerun}"])
     assert passed.exit_code == 0
     assert "| Hours of outage | 0 | 1 | 1 |" in passed.output
-
-
-def test_a_known_breach_must_occur_and_must_be_the_only_one() -> None:
-    known = [KnownFailure("A late crash goes unnoticed.", "spread: ")]
-    assert unexpected(["spread: 3 nodes"], known) == []
-    assert unexpected([], known)
-    assert unexpected(["spread: 3 nodes", "spread: 4 nodes"], known)
-    assert unexpected(["lost: a volume"], known)
-    assert unexpected(["spread: 3 nodes", "lost: a volume"], known)

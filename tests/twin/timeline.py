@@ -50,6 +50,8 @@ BAD_IMAGE = "example.com/bad-image"
 """On a node class or a Node of a moving cluster: its image has a fault."""
 DORMANT = "example.com/dormant-until"
 """On a Node: until when its fault was hidden by days without load, which no soak could have waited out."""
+OPTED_OUT = "example.com/opted-out"
+"""On a Node: its ``do-not-disrupt`` is a user's."""
 OWN_ALARM = "WorkloadsFail"
 """The name of the alert that a team has without noderotation, for lasting outages and crash loops."""
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
@@ -101,6 +103,12 @@ def is_serving(pod: Obj) -> bool:
 
 def time_of(thing: Obj, field: str = "creationTimestamp") -> datetime:
     return datetime.fromisoformat(thing["metadata"][field])
+
+
+def changed_at(thing: Obj, condition: str) -> datetime:
+    """Return when the condition last changed, or when the object was created if it lacks the condition."""
+    found = condition_of(thing, condition)
+    return time_of(thing) if found is None else datetime.fromisoformat(found["lastTransitionTime"])
 
 
 def is_protected(pod: Obj, at: datetime) -> bool:
@@ -379,6 +387,15 @@ class Timeline:
         """Return whether a PDB or ``do-not-disrupt`` forbids the Pod's eviction."""
         budgets = self.before("PodDisruptionBudget", at, namespace_of(pod))
         return is_protected(pod, at) or any(not e["status"]["disruptionsAllowed"] for e in budgets)
+
+    def is_in_last_window(self, claim: Obj, at: datetime) -> bool:
+        """Return whether the last window before the NodeClaim's expiry has opened."""
+        return at >= self.cluster.last_window(time_of(claim) + self.cluster.expire_after).start
+
+    def is_past_drift_deadline(self, claim: Obj, at: datetime) -> bool:
+        if self.cluster.drift_deadline is None or not is_true(claim, "Drifted"):
+            return False
+        return at >= changed_at(claim, "Drifted") + self.cluster.drift_deadline
 
     @cached_property
     def bad_nodes(self) -> dict[str, Life]:

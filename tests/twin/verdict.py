@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
+from functools import partial
 
-from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing, restarts_of
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -15,8 +17,10 @@ from noderotation.simulator.cluster.objects import (
     name_of,
     namespace_of,
 )
+from noderotation.simulator.cluster.store.storage import StoreEvent
 from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.launches import excessive_launches
+from noderotation.simulator.verdict.queries import anchors
 from noderotation.simulator.verdict.repairs import fails_because_of
 from noderotation.simulator.verdict.windows import is_requested_now
 from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
@@ -27,17 +31,21 @@ from tests.twin.move_rules import (
     needless_returns,
     neighbours_lost_to_successors,
     waits_after_returns,
+    waits_in_its_last_window,
 )
 from tests.twin.timeline import (
     DO_NOT_DISRUPT,
     DORMANT,
     LASTING,
+    OPTED_OUT,
     Attempt,
     Drain,
+    Life,
     Move,
     Stop,
     Timeline,
     breaks,
+    changed_at,
     is_bad,
     is_protected,
     is_service,
@@ -54,6 +62,8 @@ _TURN = 30 * MINUTE
 """The part of a window that one rotation may use, with its verification and its cooldown."""
 _SAMPLE = 5 * MINUTE
 _RECOVERY_TIMEOUT = 15 * MINUTE
+_PROVISIONING = timedelta(seconds=15)
+"""How soon after an eviction Karpenter launches a node for the Pod's replacement."""
 
 
 def breaches(ours: Timeline, alone: Timeline) -> list[str]:
@@ -74,37 +84,29 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "evicted": long_outages_after_evictions(ours),
         "neighbour": neighbours_lost_to_successors(ours),
         "returned": needless_returns(ours),
-        "launched": _launch_loops(ours),
+        "launched": launch_loops(ours),
         "advice": _failed_advice(ours),
     }
     return [f"{rule}: {text}" for rule, found in rules.items() for text in found]
 
 
-def _last_window(cluster: Cluster, deadline: datetime) -> Period:
-    """Return the usable part of the last window in which a rotation can start and finish by the deadline."""
-    pulls = cluster.features.get("prePull", {}).get("enabled", False)
-    last_start = deadline - (cluster.grace or HOUR) - (27 if pulls else 17) * MINUTE
-    last_start -= cluster.deregistration
-    start, end = max(each for each in cluster.windows if each.start + MINUTE <= last_start)
-    return Period(start, min(end, last_start))
+def _has_waited_long_enough(run: Timeline, job: Obj, drain: Drain) -> bool:
+    """Return whether the node is in its last window, or is past its drift deadline with an old Job.
 
-
-def _is_last_chance(run: Timeline, drain: Drain) -> bool:
-    if _is_past_drift_deadline(run, drain):
-        return True
-    return drain.at >= _last_window(run.cluster, drain.deadline).start
-
-
-def _is_past_drift_deadline(run: Timeline, drain: Drain) -> bool:
+    That Job must have outlasted an earlier window. See rule 2 of docs/reference/safety.md#workload-safety.
+    """
     claim = drain.claim[-1].obj
-    drifted = condition_of(claim, "Drifted")
-    if run.cluster.drift_deadline is None or drifted is None or not is_true(claim, "Drifted"):
-        return False
-    since = datetime.fromisoformat(drifted["lastTransitionTime"])
-    return drain.at >= since + run.cluster.drift_deadline
+    if run.is_in_last_window(claim, drain.at):
+        return True
+    has_outlasted_a_window = any(time_of(job) < e.end <= drain.at for e in run.cluster.windows)
+    return has_outlasted_a_window and run.is_past_drift_deadline(claim, drain.at)
 
 
 def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
+    """Yield each Pod that a rotation has forced, unless Karpenter would have had to force it too.
+
+    See rule 1 of docs/reference/safety.md#workload-safety.
+    """
     anyway = {stop.app for stop in alone.stops if stop.forced}
     for stop in (stop for stop in ours.stops if stop.forced):
         drain = stop.by
@@ -114,27 +116,64 @@ def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
             continue
         if not drain.rotated:
             continue
-        # A repair has no other way to take a dead Pod off its bad node, if a PDB protects that Pod.
-        if drain.node in ours.bad_nodes and not is_serving(stop.pod):
+        if _is_dead_pod_of_a_repair(ours, stop, drain) or _had_no_way_back(ours, stop, drain):
             continue
         if stop.app not in anyway and not _was_lasting(ours, stop, drain):
             yield f"{stop} was forced, and Karpenter alone forces no Pod of {stop.app}"
-        # The graceful drain can open a PDB, so a forced Pod is not always foreseen.
-        foreseen = ours.is_blocked(stop.pod, drain.at) and not ours.cluster.graceful_drain
+        foreseen = ours.is_blocked(stop.pod, drain.at) and not _may_get_a_second_pod(ours, stop)
         named = any(name_of(stop.pod) in each for each in ours.messages("LastChance"))
         # A Pod that is not Ready never blocks its own node, so it gets no Warning.
         if foreseen and is_serving(stop.pod) and not named:
             yield f"{stop} was forced, and no Warning named it"
 
 
+def _may_get_a_second_pod(run: Timeline, stop: Stop) -> bool:
+    """Return whether the graceful drain was expected to open the PDB of a Deployment's only Pod.
+
+    Such a PDB does not block a rotation. See docs/reference/safety.md#nodes-that-are-skipped.
+    """
+    if not run.cluster.graceful_drain or is_protected(stop.pod, stop.at):
+        return False
+    return any(
+        each["spec"]["replicas"] == 1 for each in run.before("Deployment", stop.at, stop.app)
+    )
+
+
+def _is_dead_pod_of_a_repair(run: Timeline, stop: Stop, drain: Drain) -> bool:
+    """Return whether a repair has forced an unready Pod, which has no other way off its bad node.
+
+    See docs/reference/safety.md#limits-of-repairs.
+    """
+    return not is_serving(stop.pod) and _is_repair(run, _attempt_of(run, drain))
+
+
+def _had_no_way_back(run: Timeline, stop: Stop, drain: Drain) -> bool:
+    """Return whether a PDB closed in mid-drain, because another Pod's replacement could not pull its image.
+
+    Only ``MoveFirst`` can go back then. See docs/reference/safety.md#other-settings.
+    """
+    if run.cluster.features.get("strategy") == "MoveFirst" or run.is_blocked(stop.pod, drain.at):
+        return False
+    pods = run.before("Pod", stop.at, stop.app)
+    began = drain.at.replace(microsecond=0)
+    return any(time_of(pod) >= began and is_pull_failing(pod) for pod in pods)
+
+
 def _is_failed_replacement(stop: Stop, move: Move) -> bool:
-    """Return whether a return has evicted an unready Pod whose ``do-not-disrupt`` is only a duration."""
+    """Return whether a return has evicted a failed Pod whose ``do-not-disrupt`` is only a duration.
+
+    See docs/reference/safety.md#going-back.
+    """
     is_new = time_of(stop.pod) >= move.at.replace(microsecond=0)
     is_timed = annotations_of(stop.pod)[DO_NOT_DISRUPT] != "true"
-    return move.returned is not None and is_new and is_timed and not is_serving(stop.pod)
+    return stop.app in move.failed and is_new and is_timed and not is_serving(stop.pod)
 
 
 def _was_lasting(run: Timeline, stop: Stop, drain: Drain) -> bool:
+    """Return whether the Pod's blocker was permanent, or had lasted for so long that it looked permanent.
+
+    See docs/reference/safety.md#the-last-chance and docs/reference/limits.md#nodes-still-expire.
+    """
     if stop.app in run.declared(LASTING):
         return True
     if is_protected(stop.pod, stop.at):
@@ -157,8 +196,11 @@ def _killed_jobs(run: Timeline) -> Iterator[str]:
             yield f"{stop} was killed, although a move leaves Jobs to Karpenter"
         elif drain.rotated and stop.forced:
             yield f"the protected {stop} was killed"
-        elif drain.rotated and not _is_last_chance(run, drain) and not _ends_an_outage(run, drain):
-            yield f"{stop} was killed before the node's last window"
+        elif drain.rotated:
+            if not _has_waited_long_enough(run, stop.pod, drain) and not _ends_an_outage(
+                run, drain
+            ):
+                yield f"{stop} was killed before the node's last window"
         elif is_true(drain.claim[-1].obj, "DisruptionReason") and drain.node in _closed(
             run, drain.at, drain.pool
         ):
@@ -166,11 +208,14 @@ def _killed_jobs(run: Timeline) -> Iterator[str]:
 
 
 def _ends_an_outage(run: Timeline, drain: Drain) -> bool:
-    """Return whether the node is a bad one, on which a workload that is down has a Pod."""
+    """Return whether the rotation repairs a node on which a workload that is down has a Pod.
+
+    Such a repair waits for no unprotected Job. See docs/reference/safety.md#dead-pods-that-cannot-be-evicted.
+    """
     pods = [pod for pod in run.before("Pod", drain.at) if is_service(pod)]
     up = {namespace_of(pod) for pod in pods if is_serving(pod)}
     here = {namespace_of(pod) for pod in pods if node_of(pod) == drain.node}
-    return drain.node in run.bad_nodes and not here <= up
+    return not here <= up and _is_repair(run, _attempt_of(run, drain))
 
 
 def _closed(run: Timeline, at: datetime, pool: str) -> set[str]:
@@ -182,53 +227,59 @@ def _closed(run: Timeline, at: datetime, pool: str) -> set[str]:
 def _healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
     """Yield each expired node whose last window had time for it, beside the rotations that took place."""
     for drain in (drain for drain in run.drains if drain.expired):
-        window = _last_window(run.cluster, drain.deadline)
-        if drain.claim[0].at >= window.start:
-            continue
-        rotations = (each for each in run.drains if each.rotated and each.pool == drain.pool)
-        others = sum(window.start <= each.at <= window.end for each in rotations)
-        returns = (each for each in run.moves if each.returned and each.pool == drain.pool)
-        others += sum(window.start <= each.at <= window.end for each in returns)
-        free = _time_without_obstacle(run, drain, window)
-        if free > (others + 1) * _TURN:
+        window = run.cluster.last_window(drain.deadline)
+        waits = partial(waits_in_its_last_window, run, drain, window)
+        free = _time_without_obstacle(run, drain, window, waits)
+        if free > _time_needed(run, drain, window):
             yield f"{drain} expired, although its Pods were healthy for {free} of its last window"
 
 
 def _healthy_nodes_past_max_age(run: Timeline) -> Iterator[str]:
-    """Yield each node that exceeded ``maxAge``, although its last window before that age was undisturbed."""
+    """Yield each node that exceeded ``maxAge``, although its last window before that age had time for it."""
     cluster = run.cluster
     for drain in run.drains if cluster.has_max_age else ():
         limit = drain.deadline - cluster.reserve
         if drain.at <= limit:
             continue
-        window = _last_window(cluster, limit)
-        if drain.claim[0].at >= window.start or _has_reason_to_wait(run, drain, window):
-            continue
-        rotations = (each for each in run.drains if each.rotated and each.pool == drain.pool)
-        others = sum(window.start <= each.at <= window.end for each in rotations)
-        free = _time_without_obstacle(run, drain, window)
-        if free > (others + 1) * _TURN:
+        window = cluster.last_window(limit)
+        free = _time_without_obstacle(run, drain, window, partial(_has_reason_to_wait, run, drain))
+        if free > _time_needed(run, drain, window):
             yield f"{drain} exceeded maxAge, although its Pods were healthy for {free} of its window"
 
 
-def _has_reason_to_wait(run: Timeline, drain: Drain, window: Period) -> bool:
-    """Return whether the node had an obstacle that a last chance would override, but ``maxAge`` does not."""
-    returns = (each.at for each in run.moves if each.returned and each.pool == drain.pool)
-    if any(window.start - 8 * DAY <= at <= window.end for at in returns):
+def _time_needed(run: Timeline, drain: Drain, window: Period) -> timedelta:
+    """Return a turn for the node, and one for each rotation and each return of its NodePool in the window.
+
+    The windows can be too short for their nodes. See docs/guides/sizing.md#many-nodes-of-the-same-age.
+    """
+    rotations = (each for each in run.drains if each.rotated and each.pool == drain.pool)
+    others = sum(window.start <= each.at <= window.end for each in rotations)
+    returns = (each for each in run.moves if each.returned and each.pool == drain.pool)
+    others += sum(window.start <= each.at <= window.end for each in returns)
+    return (others + 1) * _TURN
+
+
+def _has_reason_to_wait(run: Timeline, drain: Drain, at: datetime) -> bool:
+    """Return whether the node has an obstacle that a last chance would override, but ``maxAge`` does not.
+
+    See docs/reference/policy.md#maximum-age.
+    """
+    if waits_after_returns(run, drain, at):
         return True
-    for number in range((window.end - window.start) // _SAMPLE + 1):
-        at = window.start + number * _SAMPLE
-        pods = (pod for pod in run.before("Pod", at) if node_of(pod) == drain.node)
-        if any(is_work(pod) and not is_service(pod) for pod in pods):
-            return True
-        if _broken(run, at, drain.pool):
-            return True
-    return False
+    pods = (pod for pod in run.before("Pod", at) if node_of(pod) == drain.node)
+    return any(is_work(pod) and not is_service(pod) for pod in pods)
 
 
-def _time_without_obstacle(run: Timeline, drain: Drain, window: Period) -> timedelta:
+def _time_without_obstacle(
+    run: Timeline, drain: Drain, window: Period, waits: Callable[[datetime], bool]
+) -> timedelta:
+    """Return for how much of the window noderotation could have begun to rotate the node."""
+    # A node is never rotated in the window of its creation.
+    if drain.claim[0].at >= window.start:
+        return timedelta(0)
     node = drain.node
     free, closable = timedelta(0), window.start + _SAMPLE
+    counts_from = _after_return_from_a_bad_node(run, drain, window)
     for number in range(1, (window.end - window.start) // _SAMPLE + 1):
         at = window.start + number * _SAMPLE
         if (closed := _closed(run, at, drain.pool)) and node not in closed:
@@ -236,31 +287,67 @@ def _time_without_obstacle(run: Timeline, drain: Drain, window: Period) -> timed
         pods = [pod for pod in run.before("Pod", at) if node_of(pod) == node and is_work(pod)]
         # Closing the node would have kept a later Job away, so such a Job is no excuse.
         pods = [pod for pod in pods if is_service(pod) or time_of(pod) <= closable]
-        short = _short_of_pods(run, at)
-        if run.is_halted(at, drain.pool) or waits_after_returns(run, drain, window, at):
-            continue
         if any(move.node == node and move.at < at <= move.end for move in run.moves):
             continue
-        if not any(
-            is_terminating(pod)
-            or run.is_blocked(pod, at)
-            or namespace_of(pod) in short
-            or _has_local_volume(pod)
-            for pod in pods
-        ):
+        if at < counts_from or waits(at):
+            continue
+        if _is_opted_out(run, node, at) or _is_stopped(run, drain.pool, at):
+            continue
+        if not any(_keeps_its_node(run, pod, at) for pod in pods):
             free += _SAMPLE
     return free
+
+
+def _after_return_from_a_bad_node(run: Timeline, drain: Drain, window: Period) -> datetime:
+    """Return when the node's move last went back from a bad successor, or else the window's start.
+
+    An earlier start would have met the same image, which gets one move in a window. See
+    docs/reference/safety.md#what-a-return-stops.
+    """
+    own = (move for move in run.moves if move.node == drain.node and move.returned)
+    failed = (move.at for move in own if move.record["successor"] in run.bad_nodes)
+    return max((at for at in failed if window.start <= at <= window.end), default=window.start)
+
+
+def _is_opted_out(run: Timeline, node: str, at: datetime) -> bool:
+    """Return whether a user has given the Node ``do-not-disrupt``, which not even a last chance overrides.
+
+    See ``OptedOut`` in docs/reference/reasons.md#why-a-node-is-skipped.
+    """
+    return any(
+        name_of(e) == node and OPTED_OUT in annotations_of(e) for e in run.before("Node", at)
+    )
+
+
+def _is_stopped(run: Timeline, pool: str, at: datetime) -> bool:
+    """Return whether the NodePool is halted, or two workloads keep crashing on its bad nodes.
+
+    Either blocks every drain. See docs/reference/safety.md#halt-and-resume and
+    docs/reference/safety.md#limits-of-a-rollout. ``_halts_without_cause`` judges the halt.
+    """
+    if run.is_halted(at, pool):
+        return True
+    nodes = (node for node in run.before("Node", at) if is_bad(node) and pool_of(node) == pool)
+    bad = set(map(name_of, nodes))
+    pods = (pod for pod in run.before("Pod", at) if is_service(pod) and node_of(pod) in bad)
+    return len({_workload_of(pod) for pod in pods if restarts_of(pod)}) > 1
+
+
+def _keeps_its_node(run: Timeline, pod: Obj, at: datetime) -> bool:
+    """Return whether the Pod is a reason to skip its node.
+
+    See docs/reference/safety.md#nodes-that-are-skipped, and docs/reference/limits.md#nodes-still-expire.
+    """
+    if is_terminating(pod) or run.is_blocked(pod, at) or _has_local_volume(pod):
+        return True
+    # A workload is not degraded if all its unready Pods are on this node.
+    siblings = filter(is_work, run.before("Pod", at, namespace_of(pod)))
+    return any(not is_serving(each) and node_of(each) != node_of(pod) for each in siblings)
 
 
 def _has_local_volume(pod: Obj) -> bool:
     """Return whether a drain destroys the Pod's data. Every volume in the catalogue is a local one."""
     return any("persistentVolumeClaim" in each for each in pod["spec"].get("volumes", ()))
-
-
-def _short_of_pods(run: Timeline, at: datetime) -> set[str]:
-    """Return the workloads that have a Pod that is not Ready."""
-    pods = run.before("Pod", at)
-    return {namespace_of(pod) for pod in pods if is_work(pod) and not is_serving(pod)}
 
 
 def _broken(run: Timeline, at: datetime, pool: str) -> set[str]:
@@ -281,7 +368,10 @@ def _halts_without_cause(run: Timeline) -> Iterator[str]:
 
 
 def _halts_of_pool_without_cause(run: Timeline, pool: str) -> Iterator[str]:
-    """Yield a halt that begins without a cause, or that costs a whole window after its cause has ended."""
+    """Yield a halt that begins without a cause, or that costs a whole window after its cause has ended.
+
+    A halt lasts while a workload is broken. See docs/reference/safety.md#halt-and-resume.
+    """
     bad_nodes = [life for life in run.bad_nodes.values() if pool_of(life[-1].obj) == pool]
 
     def has_bad_node(at: datetime) -> bool:
@@ -302,35 +392,75 @@ def _halts_of_pool_without_cause(run: Timeline, pool: str) -> Iterator[str]:
 
 def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
     """Return the rotations that stopped a healthy Pod whose replacement was then broken by its node."""
-    pods = (life[-1].obj for life in run.lives("Pod"))
-    on_bad_nodes = (pod for pod in pods if is_service(pod) and node_of(pod) in run.bad_nodes)
-    victims = [pod for pod in on_bad_nodes if _was_doomed(run.bad_nodes[node_of(pod)][-1].obj, pod)]
+    pods = (life for life in run.lives("Pod") if is_service(life[-1].obj))
+    on_bad_nodes = (life for life in pods if node_of(life[-1].obj) in run.bad_nodes)
+    victims = [life for life in on_bad_nodes if _was_doomed(run, life[-1].obj)]
 
-    def replaces(pod: Obj, stop: Stop) -> bool:
+    def replaces(life: Life, stop: Stop) -> bool:
+        pod = life[-1].obj
         during = stop.by.at - MINUTE <= time_of(pod) <= stop.at + MINUTE
-        return during and namespace_of(pod) == stop.app
+        if not during or namespace_of(pod) != stop.app:
+            return False
+        return _must_await_a_soak(run, stop.by) or not _worked_until_the_fault(run, life)
 
     stops = (stop for stop in run.stops if stop.by.rotated and _is_healthy(stop.pod))
-    lost = (stop.by.node for stop in stops if any(replaces(pod, stop) for pod in victims))
+    lost = (stop.by.node for stop in stops if any(replaces(life, stop) for life in victims))
     drains = {drain.node: drain for drain in run.drains}
     return [drains[node] for node in dict.fromkeys(lost)]
 
 
-def _was_doomed(node: Obj, pod: Obj) -> bool:
-    """Return whether the Node breaks the Pod, and a soak could have shown that before the Pod's creation."""
+def _was_doomed(run: Timeline, pod: Obj) -> bool:
+    """Return whether its Node breaks the Pod, and a soak could have shown that before the Pod's creation.
+
+    A soak misses a fault if its day is quiet. See docs/reference/limits.md#a-bad-image-can-get-through.
+    """
+    node = run.bad_nodes[node_of(pod)][-1].obj
     hidden_until = annotations_of(node).get(DORMANT)
     if hidden_until is not None and time_of(pod) < datetime.fromisoformat(hidden_until):
         return False
     return breaks(node, pod)
 
 
+def _worked_until_the_fault(run: Timeline, pod: Life) -> bool:
+    """Return whether the Pod was Ready on its node before any node of the NodePool showed a fault.
+
+    Without a soak, an image that fails only under the day's load can reach every node in one night. See
+    docs/reference/safety.md#limits-of-a-rollout.
+    """
+    pool = pool_of(run.bad_nodes[node_of(pod[-1].obj)][0].obj)
+    ready = pod.first(is_serving)
+    if ready is None:
+        return False
+    return not any(is_bad(e) and pool_of(e) == pool for e in run.before("Node", ready.at))
+
+
+def _must_await_a_soak(run: Timeline, rotation: Drain | Move) -> bool:
+    """Return whether the policy has ``drift.soak``, and the node was not due for its age.
+
+    The soak delays no such node. See docs/reference/safety.md#the-drift-soak.
+    """
+    cluster = run.cluster
+    if "soak" not in cluster.features.get("drift", {}):
+        return False
+    created = time_of(rotation.claim[0].obj)
+    return rotation.at < cluster.last_window(created + cluster.lifetime).start
+
+
 def _is_healthy(pod: Obj) -> bool:
-    """Return whether the Pod is Ready, and not just between two of its hundreds of crashes."""
+    """Return whether the Pod is Ready, and not just between two of its hundreds of crashes.
+
+    Pods that were already crashing can hide a bad image. See docs/reference/safety.md#limits-of-a-rollout.
+    """
     states = pod["status"].get("containerStatuses", ())
     return is_serving(pod) and all(each["restartCount"] < 100 for each in states)
 
 
 def _cost_of_bad_nodes(run: Timeline) -> Iterator[str]:
+    """Yield each NodePool in which a bad revision has cost more than ``failureThreshold`` healthy nodes.
+
+    A fault that shows late, or only for some workloads, may cost one more. See rule 4 of
+    docs/reference/safety.md#workload-safety.
+    """
     all_lost = nodes_lost_to_bad_nodes(run)
     for pool in run.cluster.pools:
         bad_nodes = (life[-1].obj for life in run.bad_nodes.values())
@@ -344,14 +474,18 @@ def _cost_of_bad_nodes(run: Timeline) -> Iterator[str]:
 
 
 def _untimely_rotations(run: Timeline) -> Iterator[str]:
-    """Yield each rotation that started outside the windows, or that gained nothing."""
+    """Yield each rotation that started outside the windows, or that gained nothing.
+
+    A user's request needs neither (docs/reference/commands.md#rotate-outside-the-windows). The rotation of a
+    Drifted node gains its image, under ``rotateDrifted`` or in docs/reference/safety.md#halt-and-resume.
+    """
     cluster = run.cluster
     for attempt in unrequested_starts_outside_windows(run):
         if not _is_repair(run, attempt) and not _frees_a_dead_pod(run, attempt):
             when = f"{attempt.at:%a %d %b %H:%M}"
             yield f"the rotation of NodeClaim {attempt.claim} started outside the windows, on {when}"
     for drain in (drain for drain in run.drains if drain.rotated):
-        started = _start_of(run, drain)
+        started = _attempt_of(run, drain).at
         if _was_requested_now(run, drain, started):
             continue
         window = max(each for each in cluster.windows if each.start <= started)
@@ -378,8 +512,8 @@ def _was_requested_now(run: Timeline, drain: Drain, started: datetime) -> bool:
 def _gains_nothing(cluster: Cluster, drain: Drain, window: Period, age: timedelta) -> bool:
     """Return whether the node had a later window before this age, and its successor has no later one."""
     created = drain.deadline - cluster.expire_after
-    own = _last_window(cluster, created + age).start
-    return window.start < own and _last_window(cluster, drain.at + age).start <= own
+    own = cluster.last_window(created + age).start
+    return window.start < own and cluster.last_window(drain.at + age).start <= own
 
 
 def unrequested_starts_outside_windows(run: Timeline) -> list[Attempt]:
@@ -397,6 +531,7 @@ def _is_repair(run: Timeline, attempt: Attempt) -> bool:
     """Return whether the node was bad and Drifted, and a Pod had failed on it.
 
     The rule knows the faults of the run, and does not read what noderotation has recorded about a repair.
+    See docs/reference/safety.md#dead-pods-that-cannot-be-evicted.
     """
     # The change that lets the rotation start can have the same time as the start.
     (claims,) = (life for life in run.lives("NodeClaim") if name_of(life[0].obj) == attempt.claim)
@@ -418,10 +553,14 @@ def _is_repair(run: Timeline, attempt: Attempt) -> bool:
 def _frees_a_dead_pod(run: Timeline, attempt: Attempt) -> bool:
     """Return whether the node was Drifted, and a PDB kept a dead Pod there that may need the new image.
 
-    That is the known exception to the windows, which ``healthy_pods_stopped_by_day`` counts.
+    That Pod must have failed in the 12 hours before the drift, unless no Pod works on the node. See
+    docs/reference/limits.md#a-pdb-can-get-healthy-pods-moved-by-day. ``healthy_pods_stopped_by_day`` counts
+    the cost.
     """
     moment = attempt.at + timedelta.resolution
     (claim,) = (each for each in run.before("NodeClaim", moment) if name_of(each) == attempt.claim)
+    if not is_true(claim, "Drifted"):
+        return False
     budgets = run.before("PodDisruptionBudget", moment)
     closed = {
         namespace_of(each)
@@ -429,9 +568,13 @@ def _frees_a_dead_pod(run: Timeline, attempt: Attempt) -> bool:
         if not each["status"]["disruptionsAllowed"]
         and each["spec"].get("unhealthyPodEvictionPolicy") != "AlwaysAllow"
     }
-    pods = (pod for pod in run.before("Pod", moment) if namespace_of(pod) in closed)
-    hosts = {node_of(pod) for pod in pods if is_service(pod) and not is_serving(pod)}
-    return is_true(claim, "Drifted") and claim["status"].get("nodeName") in hosts
+    node = claim["status"].get("nodeName")
+    pods = [pod for pod in run.before("Pod", moment) if is_service(pod) and node_of(pod) == node]
+    kept = [pod for pod in pods if namespace_of(pod) in closed and not is_serving(pod)]
+    if not any(map(is_serving, pods)):
+        return bool(kept)
+    drifted = changed_at(claim, "Drifted")
+    return any(drifted - 12 * HOUR <= changed_at(pod, "Ready") <= drifted for pod in kept)
 
 
 def healthy_pods_stopped_by_day(run: Timeline) -> list[Stop]:
@@ -462,15 +605,34 @@ def _evictions_of_living_pods(run: Timeline) -> Iterator[str]:
             yield f"{what}, and no Event said why"
 
 
-def _launch_loops(run: Timeline) -> Iterator[str]:
+def launch_loops(run: Timeline) -> Iterator[str]:
     """Yield an hour in which noderotation caused more launches than the NodePool's size justifies."""
-    changes = [
-        Change(each.at.timestamp(), each.revision, each.resource.kind, each.type, each.obj)
-        for each in run.changes
-        if each.resource.kind in {"NodePool", "NodeClaim", "Node"}
-    ]
+    changes = []
+    for each in run.changes:
+        kind, how = each.resource.kind, each.type
+        if kind == "NodeClaim" and how == "ADDED" and _follows_a_consolidation(run, each):
+            # Only an addition counts as a launch.
+            how = "MODIFIED"
+        if kind in {"NodePool", "NodeClaim", "Node"}:
+            changes.append(Change(each.at.timestamp(), each.revision, kind, how, each.obj))
     for pool in run.cluster.pools:
         yield from excessive_launches(changes, pool)
+
+
+def _follows_a_consolidation(run: Timeline, launch: StoreEvent) -> bool:
+    """Return whether Karpenter has just consolidated a node that noderotation had nothing to do with.
+
+    The simulated consolidation can loop by itself. See docs/development/testing.md#the-twin-test.
+    """
+    pool = pool_of(launch.obj)
+    if anchors(run.pool(pool).before(launch.at)):
+        return False
+    for drain in run.drains:
+        is_recent = timedelta(0) <= launch.at - drain.at <= _PROVISIONING
+        if is_recent and drain.pool == pool and drain.disruption == "Underutilized":
+            (node,) = (life for life in run.lives("Node") if name_of(life[0].obj) == drain.node)
+            return node.first(lambda each: _CLOSED in labels_of(each)) is None
+    return False
 
 
 def _failed_advice(run: Timeline) -> Iterator[str]:
@@ -479,14 +641,8 @@ def _failed_advice(run: Timeline) -> Iterator[str]:
             yield f"`{command.text}` failed on {command.at:%a %d %b %H:%M}: {command.error}"
 
 
-def _start_of(run: Timeline, drain: Drain) -> datetime:
-    """Return when the NodePool last began to name the NodeClaim as an active rotation."""
-    pool = run.pool(drain.pool)
-    name, started, was_named = name_of(drain.claim[0].obj), drain.at, False
-    for change in (change for change in pool if change.at <= drain.at):
-        annotations = annotations_of(change.obj).items()
-        named = any(key.endswith("active-rotation") and value == name for key, value in annotations)
-        if named and not was_named:
-            started = change.at
-        was_named = named
-    return started
+def _attempt_of(run: Timeline, drain: Drain) -> Attempt:
+    """Return the start of the rotation that has ended with the drain."""
+    name = name_of(drain.claim[0].obj)
+    *_, last = (each for each in run.attempts if each.claim == name and each.at <= drain.at)
+    return last
