@@ -28,7 +28,7 @@ from tests.twin.timeline import OWN_ALARM, Timeline, is_serving, is_work, node_o
 from tests.twin.variants import Variant
 from tests.twin.verdict import breaches
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.long
 
 LOAD = DAY + 9 * HOUR
 PINNED = LOAD + 30 * MINUTE
@@ -102,6 +102,7 @@ def test_one_command_rolls_the_image_back_by_day(weak_image: Timeline) -> None:
     assert breaches(weak_image, weak_image) == []
 
 
+@pytest.mark.slow_except("with the printed commands")
 @pytest.mark.parametrize(
     "deletes_pods", [True, False], ids=["with the printed commands", "without"]
 )

@@ -287,7 +287,6 @@ def test_an_untidy_correction_heals_within_an_hour(cluster: Cluster) -> None:
     assert evicted_apps(run)
 
 
-@pytest.mark.slow
 def test_a_scout_that_is_the_client_of_another_dead_pod_is_not_the_last_one() -> None:
     api = named("api", catalogue.single, 13 * HOUR, cpu="1200m")
     coupling = named("coupling", clients_of_the_database, FAILS - MINUTE, names=["api"])
@@ -441,7 +440,6 @@ def clients_of_the_database(app: App, names: Sequence[str]) -> None:
     app.other(DATABASE).watch("Pod", "MODIFIED", follow)
 
 
-@pytest.mark.slow
 def test_clients_that_die_during_their_databases_move_leave_its_way_back_open() -> None:
     clients = [named(f"client-{n}", catalogue.single, (850 + n) * MINUTE) for n in range(2)]
     coupling = named(
@@ -478,7 +476,6 @@ def test_a_release_that_follows_the_pin_does_not_delay_the_recovery(lag: timedel
     assert unready_pods(run, released + 25 * MINUTE) == []
 
 
-@pytest.mark.slow
 def test_a_release_that_a_bad_node_has_stalled_does_not_keep_its_app_down() -> None:
     def release(app: App) -> None:
         app.other("two").change("Deployment", template=app.new_version())
@@ -490,7 +487,6 @@ def test_a_release_that_a_bad_node_has_stalled_does_not_keep_its_app_down() -> N
     assert unready_pods(run, FAILS + HOUR) == []
 
 
-@pytest.mark.slow
 def test_a_dead_pod_that_has_nowhere_to_go_is_evicted_once() -> None:
     def limit(app: App) -> None:
         app.api.patch("NodePool", POOL, {"spec": {"limits": {"cpu": "1"}}})

@@ -97,7 +97,6 @@ def test_pulls_that_fail_on_new_nodes_name_both_the_registry_and_the_image(is_ou
     assert run.is_halted(run.cluster.end) is not is_outage
 
 
-@pytest.mark.slow
 def test_a_policy_without_a_soak_watches_the_scale_up_too() -> None:
     cluster = moving_cluster(*shops(3), bad_image(DAWN), until=SCALE_UP + HOUR, drift={})
     assert [page.alert for page in our_pages(play(cluster))] == ["NodeRotationHalted"]
@@ -237,7 +236,6 @@ def test_a_bad_image_that_takes_its_clients_down_still_halts(lag: timedelta) -> 
     assert "Pin the image 'first'" in our_pages(run)[0].text
 
 
-@pytest.mark.slow
 def test_a_halt_over_pods_that_had_never_worked_ends_when_they_work() -> None:
     def keep_new_pods_from_starting(app: App) -> None:
         old_nodes = set(map(name_of, app.api.find("Node")))
@@ -261,7 +259,6 @@ def test_a_halt_over_pods_that_had_never_worked_ends_when_they_work() -> None:
     assert not run.is_halted(run.cluster.end)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "tenant",
     [

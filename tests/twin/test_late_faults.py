@@ -23,7 +23,7 @@ from tests.twin.situations import NEVER, app, singles
 from tests.twin.test_faults import FRIDAY, THURSDAY, run_of
 from tests.twin.timeline import is_serving, node_of, time_of
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.long
 LEAKING = app(incidents.leaking_image, 2 * DAY, repair=NEVER)
 
 
@@ -65,6 +65,7 @@ def test_nodes_that_die_after_twenty_minutes_halt_the_nodepool() -> None:
     assert measure(run)[ROTATED] == 2
 
 
+@pytest.mark.slow
 def test_nodes_that_keep_evicting_their_pods_cost_at_most_two_nodes() -> None:
     def evicting(it: App) -> None:
         def evict(name: str) -> None:
@@ -91,6 +92,7 @@ def test_deleting_the_crashing_pods_does_not_end_the_halt() -> None:
     assert (measure(run)[ROTATED], run.messages("RotationResumed")) == (2, [])
 
 
+@pytest.mark.slow
 def test_one_hung_replica_of_twelve_hides_no_late_fault() -> None:
     def large(it: App) -> None:
         it.deploy(12, it.template("1800m"))
@@ -101,6 +103,7 @@ def test_one_hung_replica_of_twelve_hides_no_late_fault() -> None:
     assert 1 <= measure(run)[ROTATED] <= 2
 
 
+@pytest.mark.slow
 def test_an_outage_of_a_dependency_on_old_and_new_nodes_halts_nothing() -> None:
     def web(it: App) -> None:
         def lose_the_dependency() -> None:
@@ -115,6 +118,7 @@ def test_an_outage_of_a_dependency_on_old_and_new_nodes_halts_nothing() -> None:
     assert run.messages("RotationHalted") == []
 
 
+@pytest.mark.slow
 def test_two_apps_on_one_node_that_cannot_restart_halt_nothing_if_the_image_is_unchanged() -> None:
     broken = partial(catalogue.unrestartable, repair=NEVER, cpu="1800m")
     apps = [Arrival(f"broken-{n}", broken) for n in range(2)]

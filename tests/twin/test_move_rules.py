@@ -26,7 +26,7 @@ from tests.twin.situations import NEVER, app, counts, judged
 from tests.twin.timeline import Cause, Timeline
 from tests.twin.variants import Variant
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.long
 THURSDAY = 3 * DAY
 DATABASE = Arrival("database", partial(catalogue.single, kind="StatefulSet"))
 SURGE = Cluster([DATABASE], duration=THURSDAY + 6 * HOUR, lifetime=4 * DAY, days=EVERY_DAY)
@@ -38,18 +38,21 @@ def causes(run: Timeline) -> list[Cause]:
     return [outage.cause for outage in explained_outages(run)]
 
 
+@pytest.mark.slow
 def test_each_outage_shows_what_began_it() -> None:
     assert causes(play(SURGE)) == [Cause.OUR_DELETE]
     assert causes(play(replace(SURGE, duration=5 * DAY), Setup.ALONE)) == [Cause.EXPIRY]
     assert causes(judged(MOVE_FIRST)) == [Cause.OUR_EVICTION]
 
 
+@pytest.mark.slow
 def test_a_pod_that_the_graceful_drain_replaces_for_a_move_counts_once() -> None:
     run = judged(replace(MOVE_FIRST, arrivals=[app(catalogue.single)]))
     assert counts(run, ROTATED, EVICTIONS) == (1, 1)
     assert causes(run) == []
 
 
+@pytest.mark.slow
 def test_a_return_is_no_rotation_and_the_node_is_rotated_after_the_repair() -> None:
     image = app(incidents.bad_image, 2 * DAY, repair=2 * HOUR)
     run = judged(
@@ -101,6 +104,7 @@ def test_the_verdict_names_the_limit_if_a_pdb_keeps_the_failed_pod() -> None:
     assert limit_of(run, outage) == "a PDB refused the eviction of the unready replacement"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("start", "needless"), [("30m", 1), ("3h59m", 1), ("4h", 0)])
 def test_the_return_of_a_slow_pod_is_needless_unless_its_start_takes_a_whole_window(
     start: str, needless: int
@@ -115,6 +119,7 @@ def test_the_return_of_a_slow_pod_is_needless_unless_its_start_takes_a_whole_win
     assert len(list(needless_returns(run))) == needless
 
 
+@pytest.mark.slow
 def test_a_reserve_postpones_only_the_expiry_of_the_run_with_noderotation() -> None:
     arrivals = [app(catalogue.local_volume), DATABASE._replace(after=14 * HOUR + 10 * MINUTE)]
     cluster = Variant(reserve_days=2).applied_to(
@@ -130,6 +135,7 @@ def test_without_forced_settings_a_seed_keeps_its_cluster() -> None:
     assert Variant().applied_to(cluster) is cluster
 
 
+@pytest.mark.slow
 def test_a_return_leaves_a_deployment_with_its_old_pod_and_its_old_template() -> None:
     image = app(incidents.bad_image, 2 * DAY, repair=NEVER)
     run = judged(replace(MOVE_FIRST, arrivals=[app(catalogue.single), image]))

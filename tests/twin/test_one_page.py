@@ -31,7 +31,7 @@ from tests.twin.test_repair import (
 )
 from tests.twin.timeline import OWN_ALARM, Page, Timeline
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.long
 
 BAD_IMAGE = app(incidents.bad_image, 20 * HOUR, repair=NEVER)
 SOON = 10 * MINUTE
@@ -83,6 +83,7 @@ def first_night(
     return recommended(*workloads, *incident, until=MORNING + lasts, **features)
 
 
+@pytest.mark.slow_except("in the soak", "Surge", "under PDBs, with detachPods")
 @pytest.mark.parametrize(
     ("cluster", "evictions", "rotations"),
     [
@@ -143,6 +144,7 @@ def test_the_page_stays_while_a_pause_blocks_the_repair() -> None:
     assert paused + 2 * HOUR <= resolved_at(page) <= paused + 2 * HOUR + 2 * SOON
 
 
+@pytest.mark.slow
 def test_a_page_comes_when_a_pause_interrupts_the_repair() -> None:
     paused = MORNING + 2 * MINUTE
     # Their PDBs keep the dead Pods, so the nodes are rotated, which takes long enough to be interrupted.

@@ -28,7 +28,7 @@ from tests.twin.playing import play
 from tests.twin.situations import app, recommended
 from tests.twin.timeline import OWN_ALARM, Timeline, is_service, is_serving, node_of
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.long
 
 WEAK_IMAGE = Arrival("weak", incidents.new_image, 20 * HOUR)
 LOAD = 3 * DAY + 9 * HOUR
@@ -163,6 +163,15 @@ def beside(*neighbours: Arrival, **values: Any) -> Cluster:
     return weekend(*neighbours, VICTIM, fails={VICTIM.name}, **values)
 
 
+@pytest.mark.slow_except(
+    "under PDBs",
+    "two apps",
+    "crashes in the soak",
+    "a second bad image",
+    "beside Jobs",
+    "the neighbour goes back",
+    "the Pod lands on another bad node",
+)
 @pytest.mark.parametrize(
     "cluster",
     [
@@ -215,6 +224,7 @@ def test_the_pin_ends_the_outage_within_an_hour_of_stock_karpenter(cluster: Clus
     assert all(page.resolved is not None for page in pages)
 
 
+@pytest.mark.slow
 def test_dead_pods_do_not_wait_for_the_soak_of_their_working_neighbours() -> None:
     small = MIXED[3:]
     run = play(weekend(*small, fails=TWO_SMALL, safety={"canarySoak": "30m"}))
@@ -269,6 +279,7 @@ def recover(it: App) -> None:
         it.annotate(pod, READY_AFTER, "1s")
 
 
+@pytest.mark.slow
 def test_pods_that_recover_during_the_pause_are_left_alone() -> None:
     run = play(weekend(*WEBS, app(pause, LOAD), app(recover, LOAD + HOUR)))
     assert dead_pods(run) == []
@@ -331,6 +342,7 @@ def bad_release(it: App) -> None:
     it.after(MONDAY + NEXT_IMAGE - HOUR - it.now(), release)
 
 
+@pytest.mark.slow_except("a bad release", "down since yesterday", "never Ready")
 @pytest.mark.parametrize(
     ("tenant", "copies"),
     [

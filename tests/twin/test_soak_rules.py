@@ -20,7 +20,7 @@ from tests.twin.situations import app, recommended
 from tests.twin.test_repair import SINGLES, WEBS, each_of, fail_under_load, set_image
 from tests.twin.timeline import OWN_ALARM, Timeline, is_service, time_of
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.long
 
 
 def rotations_by_night(run: Timeline) -> dict[int, int]:
@@ -45,6 +45,7 @@ def test_an_image_that_arrives_during_a_long_exclusion_goes_to_one_node_first() 
     assert [stop for stop in run.stops if stop.killed] == []
 
 
+@pytest.mark.slow
 def test_an_image_that_follows_a_bad_one_goes_to_one_node_first() -> None:
     def hold_the_bad_image(it: App) -> None:
         set_image(it, "weak")
@@ -107,6 +108,7 @@ def longest_drift(run: Timeline) -> timedelta:
     return max(run.end_of(life) - drifted.at for life, drifted in drifts if drifted)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "workloads",
     [
