@@ -215,6 +215,18 @@ def test_only_a_strategy_without_a_way_back_may_force_a_pod_when_the_registry_fa
     assert broken(run, "forced")
 
 
+@pytest.mark.long
+def test_only_a_canary_without_a_way_back_may_get_a_good_image_blamed() -> None:
+    arrivals = [app(catalogue.unrestartable, repair=NEVER), app(incidents.new_image, DAY)]
+    cluster = replace(BRIEF, arrivals=arrivals, features=MOVE_FIRST | {"strategy": "Surge"})
+    run = play(replace(cluster, duration=FRIDAY + 3 * HOUR))
+    assert run.messages("RotationHalted")
+    assert broken(run, "halted") == []
+    assert broken(edited(run, "NodeClaim", partial(set_drift, status="False")), "halted")
+    run.cluster = replace(run.cluster, features=MOVE_FIRST)
+    assert broken(run, "halted")
+
+
 def overdue(*arrivals: Arrival) -> Timeline:
     """Return a run in which the lifetime of four days is the ``maxAge``."""
     cluster = replace(BRIEF, arrivals=arrivals, duration=BRIEF.duration + DAY)

@@ -382,12 +382,31 @@ def _halts_of_pool_without_cause(run: Timeline, pool: str) -> Iterator[str]:
 
     for at in sorted({change.at for change in run.pool(pool)}):
         begins = not run.is_halted(at, pool) and run.is_halted(at + timedelta.resolution, pool)
-        if begins and not has_bad_node(at):
+        if begins and not has_bad_node(at) and not _is_only_witness_down(run, pool, at):
             yield f"NodePool {pool} was halted on {at:%a %d %b %H:%M}, although its nodes were good"
     for start, end in (each for each in run.cluster.windows if each.end < run.cluster.end):
         if all(run.is_halted(at, pool) and not has_cause(at) for at in (start, end)):
             yield f"NodePool {pool} was still halted on {start:%a %d %b}, although nothing was broken"
             return
+
+
+def _is_only_witness_down(run: Timeline, pool: str, at: datetime) -> bool:
+    """Return whether a drained canary's Pod hangs on a new revision, on which no other Pod works.
+
+    Without a way back, that one Pod is enough, even if it can start on no node. See
+    docs/reference/safety.md#halt-and-resume.
+    """
+    if run.cluster.features.get("strategy") == "MoveFirst":
+        return False
+    claims = (each for each in run.before("NodeClaim", at) if pool_of(each) == pool)
+    new = {e.get("status", {}).get("nodeName") for e in claims if not is_true(e, "Drifted")}
+    pods = [pod for pod in run.before("Pod", at) if is_service(pod) and node_of(pod) in new]
+    if any(map(is_serving, pods)):
+        return False
+    hanging = {namespace_of(e) for e in pods if annotations_of(e).get(READY_AFTER) == "never"}
+    stops = (stop for stop in run.stops if stop.by.rotated and stop.at <= at)
+    drained = (stop for stop in stops if is_true(stop.by.claim[-1].obj, "Drifted"))
+    return any(stop.app in hanging and is_serving(stop.pod) for stop in drained)
 
 
 def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
