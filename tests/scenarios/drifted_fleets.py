@@ -18,7 +18,7 @@ from tests.scenarios.foreseen import snapshot_of
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape, budget
 from tests.scenarios.stage import Object, Stage
 from tests.scenarios.world import World
-from tests.support.known_failures import assert_no_problems
+from tests.support.problems import assert_no_problems
 
 MINUTE = timedelta(minutes=1)
 PROVISIONING, DRAIN = timedelta(seconds=23), timedelta(seconds=67)

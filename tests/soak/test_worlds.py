@@ -9,7 +9,7 @@ import pytest
 from tests.soak.fleet import strategy_of
 from tests.soak.playing import play
 from tests.soak.promises import PROMISES
-from tests.support.known_failures import assert_no_problems
+from tests.support.problems import assert_no_problems
 from tests.support.sizes import sized
 
 pytestmark = pytest.mark.long

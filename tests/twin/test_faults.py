@@ -15,7 +15,7 @@ import pytest
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.scenarios.stage import Object
-from tests.support.known_failures import assert_no_problems
+from tests.support.problems import assert_no_problems
 from tests.twin import catalogue, incidents
 from tests.twin.apps import SMALL, App, annotated
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster

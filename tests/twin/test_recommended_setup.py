@@ -13,7 +13,7 @@ from math import isinf
 import pytest
 
 from noderotation.simulator.cluster.controllers.kubelets import STOP_AFTER
-from tests.support.known_failures import assert_no_problems
+from tests.support.problems import assert_no_problems
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import SMALL, App
 from tests.twin.clusters import (

@@ -315,3 +315,12 @@ def test_launches_after_consolidations_count_if_noderotation_may_have_caused_the
         write(NODECLAIMS, name, "DELETED", deletionTimestamp=stamp(MONDAY))
     run = Timeline(Cluster(()), changes, (), (), pages=(), commands=())
     assert len(list(launch_loops(run))) == found
+
+
+@pytest.mark.long
+def test_a_permanent_blocker_excuses_an_expiry_only_if_the_policy_forces_no_drain() -> None:
+    expiring = {"safety": {"onLastChance": "Expire"}}
+    run = play(replace(BRIEF, arrivals=[app(catalogue.protected)], features=expiring))
+    assert (counts(run, EXPIRED), broken(run, "expired")) == ((1,), [])
+    run.cluster = replace(run.cluster, features={})
+    assert len(broken(run, "expired")) == 1

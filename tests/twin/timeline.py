@@ -35,6 +35,7 @@ from noderotation.simulator.cluster.objects import (
     uid_of,
 )
 from noderotation.simulator.cluster.store.storage import StoreEvent
+from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.queries import anchors
 from tests.twin.clusters import POOL, Cluster
 
@@ -387,6 +388,13 @@ class Timeline:
         """Return whether a PDB or ``do-not-disrupt`` forbids the Pod's eviction."""
         budgets = self.before("PodDisruptionBudget", at, namespace_of(pod))
         return is_protected(pod, at) or any(not e["status"]["disruptionsAllowed"] for e in budgets)
+
+    def history(self) -> Iterator[Change]:
+        """Yield the changes in the form that the simulator's verdict reads."""
+        for each in self.changes:
+            yield Change(
+                each.at.timestamp(), each.revision, each.resource.kind, each.type, each.obj
+            )
 
     def is_in_last_window(self, claim: Obj, at: datetime) -> bool:
         """Return whether the last window before the NodeClaim's expiry has opened."""

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from datetime import datetime, timedelta
-from functools import partial
 
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
-from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing, restarts_of
+from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -18,26 +17,30 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
 )
 from noderotation.simulator.cluster.store.storage import StoreEvent
+from noderotation.simulator.verdict.convergence import excessive_writes
 from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.launches import excessive_launches
-from noderotation.simulator.verdict.queries import anchors
+from noderotation.simulator.verdict.queries import CLOSED, anchors
 from noderotation.simulator.verdict.repairs import fails_because_of
 from noderotation.simulator.verdict.windows import is_requested_now
 from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
+from tests.twin.deadline_rules import (
+    closed_for_jobs,
+    has_local_volume,
+    healthy_nodes_past_max_age,
+    healthy_nodes_that_expired,
+)
 from tests.twin.detach_rules import misused_detaches
 from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.twin.move_rules import (
     long_outages_after_evictions,
     needless_returns,
     neighbours_lost_to_successors,
-    waits_after_returns,
-    waits_in_its_last_window,
 )
 from tests.twin.timeline import (
     DO_NOT_DISRUPT,
     DORMANT,
     LASTING,
-    OPTED_OUT,
     Attempt,
     Drain,
     Life,
@@ -57,10 +60,6 @@ from tests.twin.timeline import (
     time_of,
 )
 
-_CLOSED = "noderotation.io/closed"
-_TURN = 30 * MINUTE
-"""The part of a window that one rotation may use, with its verification and its cooldown."""
-_SAMPLE = 5 * MINUTE
 _RECOVERY_TIMEOUT = 15 * MINUTE
 _PROVISIONING = timedelta(seconds=15)
 """How soon after an eviction Karpenter launches a node for the Pod's replacement."""
@@ -72,8 +71,8 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "forced": _forced_pods(ours, alone),
         "lost": _lost_volumes(ours),
         "killed": _killed_jobs(ours),
-        "expired": _healthy_nodes_that_expired(ours),
-        "overdue": _healthy_nodes_past_max_age(ours),
+        "expired": healthy_nodes_that_expired(ours),
+        "overdue": healthy_nodes_past_max_age(ours),
         "halted": _halts_without_cause(ours),
         "spread": _cost_of_bad_nodes(ours),
         "timing": _untimely_rotations(ours),
@@ -85,6 +84,7 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "neighbour": neighbours_lost_to_successors(ours),
         "returned": needless_returns(ours),
         "launched": launch_loops(ours),
+        "writes": _write_loops(ours),
         "advice": _failed_advice(ours),
     }
     return [f"{rule}: {text}" for rule, found in rules.items() for text in found]
@@ -185,7 +185,7 @@ def _was_lasting(run: Timeline, stop: Stop, drain: Drain) -> bool:
 
 def _lost_volumes(run: Timeline) -> Iterator[str]:
     for stop in run.stops:
-        if stop.by.rotated and _has_local_volume(stop.pod):
+        if stop.by.rotated and has_local_volume(stop.pod):
             yield f"{stop} lost its local volume before the node's expiry"
 
 
@@ -201,7 +201,7 @@ def _killed_jobs(run: Timeline) -> Iterator[str]:
                 run, drain
             ):
                 yield f"{stop} was killed before the node's last window"
-        elif is_true(drain.claim[-1].obj, "DisruptionReason") and drain.node in _closed(
+        elif is_true(drain.claim[-1].obj, "DisruptionReason") and drain.node in closed_for_jobs(
             run, drain.at, drain.pool
         ):
             yield f"{stop} was killed, because Karpenter consolidated the closed node"
@@ -216,138 +216,6 @@ def _ends_an_outage(run: Timeline, drain: Drain) -> bool:
     up = {namespace_of(pod) for pod in pods if is_serving(pod)}
     here = {namespace_of(pod) for pod in pods if node_of(pod) == drain.node}
     return not here <= up and _is_repair(run, _attempt_of(run, drain))
-
-
-def _closed(run: Timeline, at: datetime, pool: str) -> set[str]:
-    closed = (node for node in run.before("Node", at) if _CLOSED in labels_of(node))
-    for_jobs = (node for node in closed if f"{_CLOSED}-for" not in annotations_of(node))
-    return {name_of(node) for node in for_jobs if pool_of(node) == pool}
-
-
-def _healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
-    """Yield each expired node whose last window had time for it, beside the rotations that took place."""
-    for drain in (drain for drain in run.drains if drain.expired):
-        window = run.cluster.last_window(drain.deadline)
-        waits = partial(waits_in_its_last_window, run, drain, window)
-        free = _time_without_obstacle(run, drain, window, waits)
-        if free > _time_needed(run, drain, window):
-            yield f"{drain} expired, although its Pods were healthy for {free} of its last window"
-
-
-def _healthy_nodes_past_max_age(run: Timeline) -> Iterator[str]:
-    """Yield each node that exceeded ``maxAge``, although its last window before that age had time for it."""
-    cluster = run.cluster
-    for drain in run.drains if cluster.has_max_age else ():
-        limit = drain.deadline - cluster.reserve
-        if drain.at <= limit:
-            continue
-        window = cluster.last_window(limit)
-        free = _time_without_obstacle(run, drain, window, partial(_has_reason_to_wait, run, drain))
-        if free > _time_needed(run, drain, window):
-            yield f"{drain} exceeded maxAge, although its Pods were healthy for {free} of its window"
-
-
-def _time_needed(run: Timeline, drain: Drain, window: Period) -> timedelta:
-    """Return a turn for the node, and one for each rotation and each return of its NodePool in the window.
-
-    The windows can be too short for their nodes. See docs/guides/sizing.md#many-nodes-of-the-same-age.
-    """
-    rotations = (each for each in run.drains if each.rotated and each.pool == drain.pool)
-    others = sum(window.start <= each.at <= window.end for each in rotations)
-    returns = (each for each in run.moves if each.returned and each.pool == drain.pool)
-    others += sum(window.start <= each.at <= window.end for each in returns)
-    return (others + 1) * _TURN
-
-
-def _has_reason_to_wait(run: Timeline, drain: Drain, at: datetime) -> bool:
-    """Return whether the node has an obstacle that a last chance would override, but ``maxAge`` does not.
-
-    See docs/reference/policy.md#maximum-age.
-    """
-    if waits_after_returns(run, drain, at):
-        return True
-    pods = (pod for pod in run.before("Pod", at) if node_of(pod) == drain.node)
-    return any(is_work(pod) and not is_service(pod) for pod in pods)
-
-
-def _time_without_obstacle(
-    run: Timeline, drain: Drain, window: Period, waits: Callable[[datetime], bool]
-) -> timedelta:
-    """Return for how much of the window noderotation could have begun to rotate the node."""
-    # A node is never rotated in the window of its creation.
-    if drain.claim[0].at >= window.start:
-        return timedelta(0)
-    node = drain.node
-    free, closable = timedelta(0), window.start + _SAMPLE
-    counts_from = _after_return_from_a_bad_node(run, drain, window)
-    for number in range(1, (window.end - window.start) // _SAMPLE + 1):
-        at = window.start + number * _SAMPLE
-        if (closed := _closed(run, at, drain.pool)) and node not in closed:
-            closable = at + _SAMPLE
-        pods = [pod for pod in run.before("Pod", at) if node_of(pod) == node and is_work(pod)]
-        # Closing the node would have kept a later Job away, so such a Job is no excuse.
-        pods = [pod for pod in pods if is_service(pod) or time_of(pod) <= closable]
-        if any(move.node == node and move.at < at <= move.end for move in run.moves):
-            continue
-        if at < counts_from or waits(at):
-            continue
-        if _is_opted_out(run, node, at) or _is_stopped(run, drain.pool, at):
-            continue
-        if not any(_keeps_its_node(run, pod, at) for pod in pods):
-            free += _SAMPLE
-    return free
-
-
-def _after_return_from_a_bad_node(run: Timeline, drain: Drain, window: Period) -> datetime:
-    """Return when the node's move last went back from a bad successor, or else the window's start.
-
-    An earlier start would have met the same image, which gets one move in a window. See
-    docs/reference/safety.md#what-a-return-stops.
-    """
-    own = (move for move in run.moves if move.node == drain.node and move.returned)
-    failed = (move.at for move in own if move.record["successor"] in run.bad_nodes)
-    return max((at for at in failed if window.start <= at <= window.end), default=window.start)
-
-
-def _is_opted_out(run: Timeline, node: str, at: datetime) -> bool:
-    """Return whether a user has given the Node ``do-not-disrupt``, which not even a last chance overrides.
-
-    See ``OptedOut`` in docs/reference/reasons.md#why-a-node-is-skipped.
-    """
-    return any(
-        name_of(e) == node and OPTED_OUT in annotations_of(e) for e in run.before("Node", at)
-    )
-
-
-def _is_stopped(run: Timeline, pool: str, at: datetime) -> bool:
-    """Return whether the NodePool is halted, or two workloads keep crashing on its bad nodes.
-
-    Either blocks every drain. See docs/reference/safety.md#halt-and-resume and
-    docs/reference/safety.md#limits-of-a-rollout. ``_halts_without_cause`` judges the halt.
-    """
-    if run.is_halted(at, pool):
-        return True
-    nodes = (node for node in run.before("Node", at) if is_bad(node) and pool_of(node) == pool)
-    bad = set(map(name_of, nodes))
-    pods = (pod for pod in run.before("Pod", at) if is_service(pod) and node_of(pod) in bad)
-    return len({_workload_of(pod) for pod in pods if restarts_of(pod)}) > 1
-
-
-def _keeps_its_node(run: Timeline, pod: Obj, at: datetime) -> bool:
-    """Return whether the Pod is a reason to skip its node.
-
-    See docs/reference/safety.md#nodes-that-are-skipped, and docs/reference/limits.md#nodes-still-expire.
-    """
-    if is_terminating(pod) or run.is_blocked(pod, at) or _has_local_volume(pod):
-        return True
-    # A workload is not degraded if all its unready Pods are on this node.
-    siblings = filter(is_work, run.before("Pod", at, namespace_of(pod)))
-    return any(not is_serving(each) and node_of(each) != node_of(pod) for each in siblings)
-
-
-def _has_local_volume(pod: Obj) -> bool:
-    """Return whether a drain destroys the Pod's data. Every volume in the catalogue is a local one."""
-    return any("persistentVolumeClaim" in each for each in pod["spec"].get("volumes", ()))
 
 
 def _broken(run: Timeline, at: datetime, pool: str) -> set[str]:
@@ -638,6 +506,11 @@ def launch_loops(run: Timeline) -> Iterator[str]:
         yield from excessive_launches(changes, pool)
 
 
+def _write_loops(run: Timeline) -> Iterator[str]:
+    for pool in run.cluster.pools:
+        yield from excessive_writes(run.history(), pool)
+
+
 def _follows_a_consolidation(run: Timeline, launch: StoreEvent) -> bool:
     """Return whether Karpenter has just consolidated a node that noderotation had nothing to do with.
 
@@ -650,7 +523,7 @@ def _follows_a_consolidation(run: Timeline, launch: StoreEvent) -> bool:
         is_recent = timedelta(0) <= launch.at - drain.at <= _PROVISIONING
         if is_recent and drain.pool == pool and drain.disruption == "Underutilized":
             (node,) = (life for life in run.lives("Node") if name_of(life[0].obj) == drain.node)
-            return node.first(lambda each: _CLOSED in labels_of(each)) is None
+            return node.first(lambda each: CLOSED in labels_of(each)) is None
     return False
 
 

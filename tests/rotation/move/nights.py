@@ -22,7 +22,6 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
 )
 from noderotation.simulator.verdict.convergence import excessive_writes
-from noderotation.simulator.verdict.history import Change
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 from tests.twin import incidents
@@ -47,11 +46,7 @@ def night(
 ) -> Timeline:
     due = at(30 * MINUTE, annotate_pool, key=names.DUE_BEFORE, value=stamp(MONDAY + 30 * MINUTE))
     run = play(replace(like, arrivals=(*arrivals, due), duration=until), make_stage=stage)
-    changes = (
-        Change(each.at.timestamp(), each.revision, each.resource.kind, each.type, each.obj)
-        for each in run.changes
-    )
-    assert excessive_writes(changes, POOL) == []
+    assert excessive_writes(run.history(), POOL) == []
     return run
 
 
