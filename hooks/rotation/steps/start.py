@@ -150,8 +150,9 @@ def _record_circumstances(view: View, candidate: Candidate, selection: Selection
     changes |= record_shortages(candidate)
     if candidate.to_verify is not None:
         changes[names.MOVING] = to_annotation(candidate.to_verify)
-    # Only a last chance lets a rotation start despite a hazard. It must outlast the window, so it is stored.
-    if selection.last_chance or candidate.hazards():
+    # A last chance is stored, because it must outlast the window in which the rotation starts.
+    hazards = candidate.hazards()
+    if selection.last_chance or (hazards and candidate.is_on_last_chance(hazards)):
         changes[names.LAST_CHANCE] = candidate.claim.name
     if primaries_on(candidate.reader, candidate.claim.node_name):
         changes[names.HAS_PRIMARY] = names.TRUE
