@@ -9,7 +9,7 @@ from hooks.rotation.model.nodepool import Pool
 
 def kept_after_releases(pool: Pool) -> tuple[Return, ...]:
     """Return the entries of the NodePool's returns that only protect a node. Their moves never went back."""
-    return tuple(each for each in pool.returns.moves if each.superseded and not each.workloads)
+    return tuple(each for each in pool.returns.moves if each.only_keeps_its_node)
 
 
 def released_workloads(entry: Return) -> str:
