@@ -16,7 +16,7 @@ from hooks.rotation.model.writes import RestorePod
 from hooks.rotation.move.progress import Progress, read_members
 
 
-def restore(pods: Iterable[Pod], old_node: str | None) -> tuple[RestorePod, ...]:
+def restore(pods: Iterable[Pod], old_node: str) -> tuple[RestorePod, ...]:
     """Return the writes that end the detach of these Pods. Those outside a move's old node have failed."""
     detached = (pod for pod in pods if pod.detached and not pod.deleting)
     return tuple(RestorePod(p.namespace, p.name, p.node_name != old_node) for p in detached)

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import name_of, namespace_of
+from tests.rotation.move.closed_pdbs import ever_detached, strays
+from tests.rotation.move.nights import at_the_end
 from tests.scenarios.stage import Object
 from tests.twin.apps import App
-from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
 from tests.twin.detach_rules import is_detached, misused_detaches
 from tests.twin.moving_situations import (
     bad_image,
@@ -17,10 +20,9 @@ from tests.twin.moving_situations import (
     unready_pods,
 )
 from tests.twin.playing import play
-from tests.twin.timeline import is_serving
-from tests.twin.verdict import (
-    healthy_pods_stopped_by_day,
-)
+from tests.twin.situations import judged
+from tests.twin.timeline import Timeline, is_serving
+from tests.twin.verdict import breaches, healthy_pods_stopped_by_day
 
 pytestmark = pytest.mark.long
 
@@ -54,6 +56,55 @@ def test_a_dead_pod_whose_replacement_fails_too_is_given_back() -> None:
     run = play(moving_cluster(*shops(2, pdb="IfHealthyBudget"), *images, until=PINNED + 5 * HOUR))
     assert any(life.first(is_detached) for life in run.lives("Pod"))
     assert list(misused_detaches(run)) == []
+
+
+def _recovery_after_the_detach(*, helps_replacement: bool) -> Cluster:
+    """Return a cluster whose two Pods hang before a new image, and recover once one has been detached."""
+
+    def hang_and_recover(it: App) -> None:
+        first = {name_of(pod) for pod in it.pods()}
+        it.watch("Pod", "ADDED", it.hang)
+        for pod in it.pods():
+            it.hang(pod)
+
+        def recover() -> None:
+            for pod in it.pods():
+                if helps_replacement or name_of(pod) in first:
+                    it.annotate(pod, READY_AFTER, None)
+
+        it.after(20 * MINUTE, recover)
+
+    outage = Arrival("shop-0", hang_and_recover, DAY + 23 * HOUR)
+    new_image = image(DAY + 23 * HOUR + 10 * MINUTE, "newer")
+    return moving_cluster(*shops(1, pdb="IfHealthyBudget"), outage, new_image, until=2 * DAY)
+
+
+def _detached_pod(run: Timeline) -> str:
+    (name,) = ever_detached(run)
+    return name
+
+
+def test_a_detached_pod_that_recovers_makes_way_for_its_healthy_replacement() -> None:
+    run = judged(_recovery_after_the_detach(helps_replacement=True))
+    pods = at_the_end(run, "Pod", "shop-0")
+    assert list(map(is_serving, pods)) == [True, True]
+    assert _detached_pod(run) not in map(name_of, pods)
+
+
+def test_a_detached_pod_that_recovers_stays_if_its_replacement_fails() -> None:
+    run = play(_recovery_after_the_detach(helps_replacement=False))
+    pods = at_the_end(run, "Pod", "shop-0")
+    assert list(map(is_serving, pods)) == [True, True]
+    assert _detached_pod(run) in map(name_of, pods)
+    assert strays(run, "shop-0") == []
+
+
+def test_the_verdict_reports_the_eviction_of_a_recovered_pod_whose_replacement_fails(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("hooks.rotation.upkeep.repair.detached._is_replaced", lambda *_: True)
+    run = play(_recovery_after_the_detach(helps_replacement=False))
+    assert any("although it was not dead" in each for each in breaches(run, run))
 
 
 def test_a_dead_pod_whose_replacement_gets_no_node_is_given_back() -> None:

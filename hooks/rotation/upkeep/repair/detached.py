@@ -14,6 +14,7 @@ from hooks.rotation.health.sampling import share_of, turn_at
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.urgent import Eviction
+from hooks.rotation.model.writes import RestorePod
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.upkeep.repair.evictions import TIME_TO_JUDGE
 
@@ -21,22 +22,27 @@ _MAX_READ: Final = 10
 """How many of the workloads that stay recorded one sync looks at."""
 
 
-def finished_trials(view: View, kept: Sequence[Eviction]) -> list[Pod]:
-    """Return the detached Pods to give back. ``kept`` are the evictions that the NodePool will record."""
+def end_finished_trials(view: View, kept: Sequence[Eviction]) -> list[RestorePod]:
+    """Return the writes that end a detach. ``kept`` are the evictions that the NodePool will record."""
+    return [
+        # A Pod that has recovered must not make way for a replacement that fails.
+        RestorePod(pod.namespace, pod.name, not pod.ready or _is_replaced(view, eviction))
+        for eviction in _finished_trials(view, kept)
+        for pod in _detached_for(view, eviction)
+    ]
+
+
+def _finished_trials(view: View, kept: Sequence[Eviction]) -> list[Eviction]:
     stored, current = _latest_by_workload(view.pool.evictions), _latest_by_workload(kept)
     # Nothing would find these Pods once the record has changed.
-    pods = [
-        p for key, each in stored.items() if key not in current for p in _detached_for(view, each)
-    ]
+    finished = [each for key, each in stored.items() if key not in current]
     policy = view.governance.policy
     if policy is not None and not policy.safety.detaches:
-        return pods
+        return finished
     remaining = [each for key, each in current.items() if key in stored]
-    for eviction in share_of(remaining, _MAX_READ, turn_at(view.now, POLL_DELAY)):
-        detached = _detached_for(view, eviction)
-        if detached and not _awaits_replacement(view, eviction):
-            pods += detached
-    return pods
+    examined = share_of(remaining, _MAX_READ, turn_at(view.now, POLL_DELAY))
+    in_trial = (each for each in examined if _detached_for(view, each))
+    return finished + [each for each in in_trial if not _awaits_replacement(view, each)]
 
 
 def _latest_by_workload(evictions: Sequence[Eviction]) -> dict[tuple[str, ...], Eviction]:
@@ -57,8 +63,16 @@ def _detached_for(view: View, eviction: Eviction) -> list[Pod]:
 def _awaits_replacement(view: View, eviction: Eviction) -> bool:
     if view.now - eviction.at >= TIME_TO_JUDGE:
         return False
-    siblings = read_siblings(view.reader, eviction.workload, ())
-    replacements = [pod for pod in siblings if pod.is_newer(eviction.at)]
-    if not replacements:
+    if not _replacements(view, eviction):
         return eviction.is_open(view.now)
-    return not all(pod.ready for pod in replacements)
+    return not _is_replaced(view, eviction)
+
+
+def _is_replaced(view: View, eviction: Eviction) -> bool:
+    replacements = _replacements(view, eviction)
+    return bool(replacements) and all(pod.ready for pod in replacements)
+
+
+def _replacements(view: View, eviction: Eviction) -> list[Pod]:
+    siblings = read_siblings(view.reader, eviction.workload, ())
+    return [pod for pod in siblings if pod.is_newer(eviction.at)]

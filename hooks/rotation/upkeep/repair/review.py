@@ -26,14 +26,13 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.urgent import Eviction, Repairs
 from hooks.rotation.model.writes import EvictDeadPod
-from hooks.rotation.move.detached import restore
 from hooks.rotation.policy.due import has_drift_loop
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.reports.repair_events import dead_pod_event, repair_planned_event
 from hooks.rotation.state.evictions import claims_to_close, is_evicting
 from hooks.rotation.state.halt import halt_of, may_replace_during_halt
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.upkeep.repair.detached import finished_trials
+from hooks.rotation.upkeep.repair.detached import end_finished_trials
 from hooks.rotation.upkeep.repair.diagnosis import Cure, Diagnosis, Examiner
 from hooks.rotation.upkeep.repair.evictions import judged, worth_keeping
 
@@ -64,10 +63,10 @@ def review_repairs(view: View) -> Upkeep:
     # An Event must not announce what is not stored yet.
     announced = () if changes else sorted(review.diagnosis.broken.items())
     events = (repair_planned_event(view, name, node.why) for name, node in announced)
-    finished = finished_trials(view, () if review.record is None else review.record.evictions)
+    restores = end_finished_trials(view, () if review.record is None else review.record.evictions)
     return Upkeep(
         changes,
-        writes=(*restore(finished, None), *(_eviction_of(view, cure) for cure in review.due)),
+        writes=(*restores, *(_eviction_of(view, cure) for cure in review.due)),
         events=tuple(events),
         # Changes to Pods cause no sync.
         resync_after=_BUSY_TURN if is_evicting(view.obs) else DEFAULT_RESYNC_DELAY,
