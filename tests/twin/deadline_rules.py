@@ -51,9 +51,25 @@ def healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
     for drain in (drain for drain in run.drains if drain.expired):
         window = run.cluster.last_window(drain.deadline)
         waits = partial(waits_in_its_last_window, run, drain, window)
-        free = _time_without_obstacle(run, drain, window, waits, _forced_on_a_last_chance(run))
+        free = _time_without_obstacle(run, drain, window, waits)
+        if _was_free_when_force_was_due(run, drain, window):
+            free = _time_without_obstacle(run, drain, window, waits, _forced_on_a_last_chance(run))
         if free > _time_needed(run, drain, window):
             yield f"{drain} expired, although its Pods were healthy for {free} of its last window"
+
+
+def _was_free_when_force_was_due(run: Timeline, drain: Drain, window: Period) -> bool:
+    """Return whether the node had only permanent blockers at some time in the end of its last window.
+
+    A forced drain starts as late as it can, so a new obstacle can prevent it. See
+    docs/reference/safety.md#the-last-chance.
+    """
+    due = window.end - (run.cluster.grace or timedelta(0)) - 2 * _TURN
+
+    def waits(at: datetime) -> bool:
+        return at < due or waits_in_its_last_window(run, drain, window, at)
+
+    return bool(_time_without_obstacle(run, drain, window, waits, _forced_on_a_last_chance(run)))
 
 
 def _forced_on_a_last_chance(run: Timeline) -> Container[str]:

@@ -324,3 +324,18 @@ def test_a_permanent_blocker_excuses_an_expiry_only_if_the_policy_forces_no_drai
     assert (counts(run, EXPIRED), broken(run, "expired")) == ((1,), [])
     run.cluster = replace(run.cluster, features={})
     assert len(broken(run, "expired")) == 1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("hours", "found"), [(3, 0), (1, 1)], ids=["it lasts", "it ends"])
+def test_a_late_obstacle_excuses_the_expiry_of_a_node_that_waited_for_a_forced_drain(
+    hours: int, found: int
+) -> None:
+    def protect(it: App) -> None:
+        incidents.opt_out(it, it.api.find("Node")[0], hours * HOUR)
+
+    arrivals = [app(catalogue.protected), app(protect, FRIDAY + 2 * HOUR + 30 * MINUTE)]
+    run = play(replace(BRIEF, arrivals=arrivals, features={"safety": {"onLastChance": "Expire"}}))
+    assert counts(run, EXPIRED) == (1,)
+    run.cluster = replace(run.cluster, features={})
+    assert len(broken(run, "expired")) == found
