@@ -51,9 +51,9 @@ def healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
     for drain in (drain for drain in run.drains if drain.expired):
         window = run.cluster.last_window(drain.deadline)
         waits = partial(waits_in_its_last_window, run, drain, window)
-        free = _time_without_obstacle(run, drain, window, waits)
-        if _was_free_when_force_was_due(run, drain, window):
-            free = _time_without_obstacle(run, drain, window, waits, _forced_on_a_last_chance(run))
+        could_force = _was_free_when_force_was_due(run, drain, window)
+        forced = _forced_on_a_last_chance(run) if could_force else ()
+        free = _time_without_obstacle(run, drain, window, waits, forced)
         if free > _time_needed(run, drain, window):
             yield f"{drain} expired, although its Pods were healthy for {free} of its last window"
 
