@@ -1,7 +1,7 @@
 """Checks the moves of the MoveFirst strategy, in which noderotation evicts the Pods before the deletion.
 
-The Pods are counted here. Of noderotation's record of a move, only the successor's name and the fact of a
-return are read.
+The Pods are counted here. Of noderotation's records, only the successor's name, the fact of a return, and
+whether a newer revision has superseded it are read.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from noderotation.simulator.verdict.queries import (
     DO_NOT_DISRUPT,
     MOVE,
     MOVE_IN_WINDOW,
+    RETURNS,
     World,
     annotation,
     is_leaving,
@@ -120,7 +121,8 @@ def kept_after_a_return(case: Case) -> list[str]:
         node = moment.world["Node"].get(("", move.node))
         if moment.change is move.deleted and begins_our_drain(case, moment):
             # If the response that ends the rotation is lost, the next attempt belongs to the same rotation.
-            if is_going_back(claim) or not is_given_up:
+            may_try_again = is_given_up or _is_superseded(moment.world, case.pool, move.claim)
+            if is_going_back(claim) or not may_try_again:
                 found.append(f"{move.claim} was deleted although its move had gone back")
         elif moment.change is move.cleared and node is not None:
             if annotation(node, DO_NOT_DISRUPT) != "true" and not is_given_up:
@@ -133,6 +135,13 @@ def kept_after_a_return(case: Case) -> list[str]:
 def _is_closed_for_itself(node: Object, claim: str) -> bool:
     """Return whether the Node is closed, and not for the return of another node's Pods."""
     return bool(label(node, CLOSED)) and annotation(node, f"{CLOSED}-for") in {None, claim}
+
+
+def _is_superseded(world: World, pool: str, claim: str) -> bool:
+    """Return whether the NodeClaim has returns, and a newer revision has ended the wait after each."""
+    returns = record_in(annotation(world["NodePool"].get(("", pool)), RETURNS)).get("moves", ())
+    own = [each for each in returns if each.get("claim") == claim]
+    return bool(own) and all(each.get("superseded") for each in own)
 
 
 def _has_another_strategy(world: World, pool: str) -> bool:

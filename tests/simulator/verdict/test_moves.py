@@ -20,6 +20,7 @@ from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import POOL, HistoryBuilder, Step, condition, history_of
 
 OWNER = {"kind": "StatefulSet", "name": "db", "controller": True}
+SUPERSEDED, STANDING = True, False
 
 
 def pod(name: str, node: str, history: HistoryBuilder) -> None:
@@ -51,6 +52,11 @@ def returned(history: HistoryBuilder) -> None:
     history.annotate("NodeClaim", "old", move=json.dumps({"successor": "new", "returned": "now"}))
     returns = {"moves": [{"claim": "old", "node": "old"}]}
     history.annotate("NodePool", POOL, returns=json.dumps(returns))
+
+
+def with_returns(*superseded: bool) -> Step:
+    moves = [{"claim": "old", "node": "old", "superseded": each} for each in superseded]
+    return lambda history: history.annotate("NodePool", POOL, returns=json.dumps({"moves": moves}))
 
 
 def reopened(history: HistoryBuilder) -> None:
@@ -118,12 +124,16 @@ def test_a_good_return_passes() -> None:
         ((partial(with_strategy, "Surge"), ended, *DELETE), 0),
         ((partial(with_strategy, "Surge"), *DELETE), 1),
         ((partial(with_strategy, "MoveFirst"), ended, *DELETE), 1),
+        ((with_returns(SUPERSEDED), ended, *DELETE), 0),
+        ((with_returns(SUPERSEDED), *DELETE), 1),
+        ((with_returns(SUPERSEDED, STANDING), ended, *DELETE), 1),
+        ((with_returns(), ended, *DELETE), 1),
         ((partial(closed_for, "another"), *END), 0),
         ((partial(closed_for, "old"), *END), 1),
         ((partial(closed_for, None), *END), 1),
     ],
 )
-def test_only_a_new_strategy_or_another_move_may_change_a_kept_node(
+def test_only_a_new_strategy_a_new_revision_or_another_move_may_change_a_kept_node(
     steps: tuple[Step, ...], complaints_wanted: int
 ) -> None:
     changes = history_of(*BEGIN, returned, reopened, *steps)
