@@ -11,7 +11,14 @@ from typing import TypeAlias
 from hooks import names
 from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.verdict.case import CORDON, DO_NOT_DISRUPT, OperatorMark
-from noderotation.simulator.verdict.queries import POOL_LABEL, SURGE_FOR, anchors, lane_key
+from noderotation.simulator.verdict.queries import (
+    DO_NOT_DISRUPT_OWNED,
+    POOL_LABEL,
+    SURGE_FOR,
+    anchors,
+    annotation,
+    lane_key,
+)
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.policies import ALWAYS_OPEN, closed_window, stamp
@@ -138,6 +145,9 @@ def _mark(
     """Only on a Node that has none of ours: there it couldn't be told from ours."""
     api, unmarked = driver.stage.api, f"{POOL_LABEL}={driver.pool},!{SURGE_FOR}"
     for node in they.one_of(api.find("Node", labelSelector=unmarked)):
+        # A closed Node has our do-not-disrupt, although it belongs to no rotation.
+        if what == DO_NOT_DISRUPT and annotation(api.get("Node", node), DO_NOT_DISRUPT_OWNED):
+            continue
         since, until = int(api.patch("Node", node, on)["metadata"]["resourceVersion"]), None
         yield
         if api.find_one("Node", node) is not None:
