@@ -109,6 +109,10 @@ class JudgedMove:
         # The first sync under a hold only stores it.
         is_held = policy is not None and "holdWhile" in policy["spec"]["safety"]
         is_settled = all(is_healthy_or_back(pod, cluster.now, self.course.soak) for pod in pods)
+        # A return awaits no soak, but its record on the NodePool keeps the old node protected.
+        may_end = names.RETURNS in cluster.notes() and all(
+            is_healthy_or_back(pod, cluster.now, timedelta(0)) for pod in pods
+        )
         earlier = len(cluster.evicted)
 
         self.run.round(strike)
@@ -119,7 +123,7 @@ class JudgedMove:
             assert not evicted & healthy, "a stopped move has evicted a healthy Pod"
             assert self.has_old_node, "a stopped move has deleted the old node"
         if not is_settled:
-            is_kept = self.is_moving and is_protected(cluster.objects[NODE][OLD_NODE])
+            is_kept = (self.is_moving or may_end) and is_protected(cluster.objects[NODE][OLD_NODE])
             assert is_kept, "the way back was given up too early"
         if is_stopped and strike is None:
             self.has_stopped = True
