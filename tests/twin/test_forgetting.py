@@ -1,9 +1,10 @@
-"""What the hook server remembers between two syncs saves reads, and at most delays a start."""
+"""What the hook server remembers between two syncs saves reads, and at most delays a start or a repair."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import contextmanager
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
@@ -23,6 +24,8 @@ _LONGEST_DELAY = 10 * MINUTE
 
 That can put a start off until the next resync, which the twin delays by up to this time in a window.
 """
+_REPAIR_TURN = timedelta(seconds=10)
+"""While it evicts dead Pods, the server examines the Drifted nodes only once in this time."""
 
 
 @contextmanager
@@ -39,8 +42,20 @@ def _forgetful_server() -> Iterator[None]:
         yield
 
 
-def _outcomes(run: Timeline) -> dict[str, tuple[bool, bool]]:
-    return {drain.node: (drain.rotated, drain.expired) for drain in run.drains}
+def _outcomes(run: Timeline, nodes: Container[str]) -> dict[str, tuple[bool, bool]]:
+    return {e.node: (e.rotated, e.expired) for e in run.drains if e.node in nodes}
+
+
+def _delayed_repair(usual: Timeline, forgetful: Timeline) -> datetime | None:
+    """Return when a dead Pod's eviction first waited for the next turn only because the server remembers.
+
+    Karpenter can then launch other nodes for the replacements, so later drains cannot be compared.
+    """
+    late, early = (sorted(e.at for e in run.evictions_without_a_move) for run in (usual, forgetful))
+    for delayed, prompt in zip(late, early, strict=False):
+        if delayed != prompt:
+            return prompt if prompt < delayed <= prompt + _REPAIR_TURN else None
+    return None
 
 
 def _same_without_memory(cluster: Cluster) -> Timeline:
@@ -48,9 +63,13 @@ def _same_without_memory(cluster: Cluster) -> Timeline:
     with _forgetful_server():
         forgetful = play(cluster)
     assert usual.drains
-    assert _outcomes(usual) == _outcomes(forgetful)
+    assert sum(e.expired for e in usual.drains) == sum(e.expired for e in forgetful.drains)
+    end = _delayed_repair(usual, forgetful)
+    nodes = {e.node for e in (*usual.drains, *forgetful.drains) if end is None or e.at < end}
+    assert _outcomes(usual, nodes) == _outcomes(forgetful, nodes)
     times = {drain.node: drain.at for drain in forgetful.drains}
-    assert [str(e) for e in usual.drains if abs(e.at - times[e.node]) > _LONGEST_DELAY] == []
+    compared = (drain for drain in usual.drains if drain.node in nodes)
+    assert [str(e) for e in compared if abs(e.at - times[e.node]) > _LONGEST_DELAY] == []
     return usual
 
 
