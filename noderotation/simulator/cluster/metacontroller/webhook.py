@@ -152,10 +152,12 @@ class HttpTransport:
         except urllib3.exceptions.ReadTimeoutError as error:
             raise self._timed_out() from error
         except urllib3.exceptions.HTTPError as error:
+            # `doctor` recognizes a server that is still starting by these words of Go's client.
+            step = "dial tcp: " if isinstance(error, urllib3.exceptions.NewConnectionError) else ""
             raise (
                 self._timed_out()
                 if time.monotonic() >= end
-                else HookCallError(f'http error: Post "{self._url}": {error}')
+                else HookCallError(f'http error: Post "{self._url}": {step}{error}')
             ) from error
         if expired.is_set():
             raise self._timed_out()

@@ -104,7 +104,7 @@ def test_retry_after_of_a_429_is_read() -> None:
 
 
 def test_a_hook_that_nobody_serves_is_an_error() -> None:
-    with pytest.raises(HookCallError, match=f'http error: Post "{NOBODY}/sync": '):
+    with pytest.raises(HookCallError, match=f'http error: Post "{NOBODY}/sync": dial tcp: '):
         transport(NOBODY).post(b"{}")
 
 
