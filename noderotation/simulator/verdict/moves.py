@@ -18,7 +18,6 @@ from noderotation.simulator.verdict.queries import (
     DO_NOT_DISRUPT,
     MOVE,
     MOVE_IN_WINDOW,
-    RETURNS,
     World,
     annotation,
     is_leaving,
@@ -27,6 +26,7 @@ from noderotation.simulator.verdict.queries import (
     missing_placeholder,
     placeholders,
     record_in,
+    returns_of,
 )
 from noderotation.simulator.verdict.recovery import (
     Workload,
@@ -139,7 +139,7 @@ def _is_closed_for_itself(node: Object, claim: str) -> bool:
 
 def _is_superseded(world: World, pool: str, claim: str) -> bool:
     """Return whether the NodeClaim has returns, and a newer revision has ended the wait after each."""
-    returns = record_in(annotation(world["NodePool"].get(("", pool)), RETURNS)).get("moves", ())
+    returns = returns_of(world["NodePool"].get(("", pool)))
     own = [each for each in returns if each.get("claim") == claim]
     return bool(own) and all(each.get("superseded") for each in own)
 

@@ -258,6 +258,11 @@ def is_cordoned_for(node: Object, claim: str, *, by_operator: bool = False) -> b
     return ours and told and bool(node.get("spec", {}).get("unschedulable"))
 
 
+def returns_of(pool: Object | None) -> list[Object]:
+    """Return the NodePool's records of the moves that went back."""
+    return list(record_in(annotation(pool, RETURNS)).get("moves", ()))
+
+
 def record_in(text: str | None) -> Object:
     """Return the JSON object in an annotation's value, or an empty one if the value is missing or invalid."""
     try:
@@ -293,8 +298,7 @@ def marks(
         for lane, key, _ in sorted(_in_lanes(marked))
         if key not in STAYS_ON_THE_POOL and anchors(marked).get(lane) not in others
     ]
-    returns = record_in(annotation(marked, RETURNS)).get("moves", ())
-    kept = {(each.get("node"), each.get("claim")) for each in returns}
+    kept = {(each.get("node"), each.get("claim")) for each in returns_of(marked)}
     for node in of_pool(world, "Node", pool):
         whose = annotation(node, SURGE_FOR) or label(node, SURGE_FOR)
         if whose in others:

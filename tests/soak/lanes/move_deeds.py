@@ -15,7 +15,12 @@ from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.cluster.store.kinds import NODES
-from noderotation.simulator.verdict.queries import POOL_LABEL, anchors, annotation, record_in
+from noderotation.simulator.verdict.queries import (
+    POOL_LABEL,
+    anchors,
+    annotation,
+    returns_of,
+)
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
@@ -100,9 +105,7 @@ def resume(driver: RotationDriver) -> None:
     if annotation(pool, names.VERIFICATION_FAILED):
         removed[names.VERIFICATION_FAILED] = None
         removed[names.LAST_VERIFIED] = None
-    returned = {
-        each["claim"] for each in record_in(annotation(pool, names.RETURNS)).get("moves", ())
-    }
+    returned = {each["claim"] for each in returns_of(pool)}
     if returned and returned.isdisjoint(anchors(pool).values()):
         removed[names.RETURNS] = None
     if removed:
