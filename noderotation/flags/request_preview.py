@@ -72,5 +72,12 @@ def preview(
         *(str(note) for note in snapshot.inputs.notes if note.topic in {None, "wrong kind"}),
     ]
     return Answer(
-        selectors, request, estimate, zone, is_preview=True, notes=notes, is_partial=has_caveat()
+        selectors,
+        request,
+        estimate,
+        zone,
+        is_preview=True,
+        notes=notes,
+        is_partial=has_caveat(),
+        opening=[note.text for note in snapshot.inputs.notes if note.topic == "not running"],
     )

@@ -54,6 +54,8 @@ class Answer(NamedTuple):
     """Whether the input seems to lack objects."""
     commands: Sequence[str] = ()
     """The commands that delete the unready Pods whose eviction is refused."""
+    opening: Sequence[str] = ()
+    """The sentences that precede the answer, because the answer depends on them."""
 
 
 class _Brevity(NamedTuple):
@@ -102,7 +104,7 @@ def as_text(answer: Answer, *, complete: bool) -> str:
     flags = "--all" if answer.is_preview else "--dry-run --all"
     head, body = list[str](), list[str]()
     for brevity in _EVER_BRIEFER:
-        summary = _summary(answer, brevity)
+        summary = [*answer.opening, *_summary(answer, brevity)]
         head = [line for text in summary for line in screen.wrap(text)]
         body = [line for text in _problems(answer, brevity) for line in screen.wrap(text, "- ")]
         body += tail

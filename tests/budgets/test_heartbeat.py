@@ -108,7 +108,17 @@ def test_an_installation_that_has_never_synced_is_not_running(stage: Managed) ->
     assert NOT_RUNNING not in stage.status().output
     stage.pause(200)
     assert stage.status().output.startswith(NOT_RUNNING)
-    assert NOT_RUNNING in stage.command_at_once("plan", f"--at={stamp(stage.now())}").output
+
+
+@pytest.mark.parametrize(
+    "question", [(), ("--pool=pa",), ("--next-window",), ("--new-image", "--by=friday")]
+)
+def test_plan_begins_with_the_standstill(running: Managed, question: tuple[str, ...]) -> None:
+    running.uninstall()
+    running.pause(600)
+    text = running.command_at_once("plan", f"--at={stamp(running.now())}", *question).output
+    assert text.startswith(NOT_RUNNING)
+    assert text.count(NOT_RUNNING) == 1
 
 
 def test_a_cluster_without_nodepools_has_nothing_to_sync(running: Managed) -> None:

@@ -195,7 +195,8 @@ def note_lists(report: Report, wanted: int = 1) -> list[Block]:
     """Return the notes. The one about Jobs is the first to be left out."""
     # A doubt about the plan's pace matters more than remarks on the input.
     in_order = sorted(report.notes, key=lambda note: note.topic != "pace")
-    notes = [f"note: {note}" for note in in_order if note != JOB_NOTE and note.topic != "overlay"]
+    shown_apart = {"overlay", "not running"}
+    notes = [f"note: {n}" for n in in_order if n != JOB_NOTE and n.topic not in shown_apart]
     # The answer to a what-if means nothing unless the user sees how the manifest was understood.
     overlays = [f"note: {note}" for note in report.notes if note.topic == "overlay"]
     return [

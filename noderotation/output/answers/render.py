@@ -53,6 +53,8 @@ def render_answer(
         )
     elif opening:
         blocks = [*opening, GAP, *blocks]
+    # Nothing of the plan happens while noderotation is not running.
+    blocks = [*(note.text for note in report.notes if note.topic == "not running"), *blocks]
     screen = SCREEN if output == "markdown" else Screen(unlimited=complete)
     blocks = blocks if complete else fit_to_screen(blocks, screen)
     if output == "markdown":
