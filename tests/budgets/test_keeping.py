@@ -145,6 +145,9 @@ def test_a_nodepool_that_cannot_be_rotated_keeps_karpenters_drift(stage: Managed
     stage.govern()
     assert not stage.blocks("Drifted")
     assert (stage.unprotected() or {})["reason"] == "CannotRotate"
+    text = " ".join(stage.command("check", "--all").output.split())
+    assert "correct the NodePool or RotationPolicy nightly" in text
+    assert "Run `noderotation check`" not in text
 
 
 def test_a_settled_nodepool_is_patched_once_a_day_and_never_left_open(stage: Managed) -> None:
@@ -246,6 +249,26 @@ def test_an_urgent_rotation_pauses_consolidation_everywhere_until_it_is_verified
     assert not stage.blocks("Underutilized")
     assert not stage.blocks("Underutilized", name="pb")
     assert len(stage.patches) == 6
+
+
+def test_a_shared_pause_that_is_lost_is_back_before_the_successor_joins(stage: Managed) -> None:
+    stage.add_pool()
+    stage.add_pool("pb")
+    stage.govern(maintenanceWindows=[EVENING | {"start": "02:00", "end": "03:00"}])
+    budgets, record = stage.budgets("pb"), stage.marks("pb")[names.MANAGED_BUDGETS]
+    stage.drift()
+    stage.wait_until("a rotation starts", lambda: names.ACTIVE_ROTATION in stage.marks(), 1800)
+    stage.pause(1)
+    assert stage.blocks("Underutilized", name="pb")
+    # A delayed sync of the other NodePool writes this if it has listed the NodePools before the start.
+    late_patch = {
+        "metadata": {"annotations": {names.MANAGED_BUDGETS: record}},
+        "spec": {"disruption": {"budgets": budgets}},
+    }
+    stage.api.patch("NodePool", "pb", late_patch)
+    assert not stage.blocks("Underutilized", name="pb")
+    stage.wait_until("the successor joins", lambda: len(stage.api.find("Node")) > 2, 1800)
+    assert stage.blocks("Underutilized", name="pb")
 
 
 def test_a_rotation_in_its_window_pauses_consolidation_until_an_hour_after_it(

@@ -448,9 +448,9 @@ REOPENINGS: dict[str, Callable[[World], object]] = {
     "cannot start within": lambda world: world.claims[0]["metadata"].update(
         creationTimestamp=YOUNG
     ),
-    "(optedOut)": lambda world: world.nodes[0]["metadata"]["annotations"].update(
-        {names.DO_NOT_DISRUPT: names.TRUE}
-    ),
+    "closed, and its rotation cannot start (optedOut)": lambda world: world.nodes[0]["metadata"][
+        "annotations"
+    ].update({names.DO_NOT_DISRUPT: names.TRUE}),
     "default/cache can only run": _with_local_pod,
     "Pod default/step-2 ties it": _with_pending_step,
 }

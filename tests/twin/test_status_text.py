@@ -161,6 +161,19 @@ def test_an_abort_promises_no_pause_if_a_pod_goes_back() -> None:
     assert "at once if" in on_one_screen(answer)
 
 
+def test_after_an_abort_the_next_step_does_not_assume_that_a_pod_has_failed() -> None:
+    reader = Reader()
+    slow = app(incidents.bad_image, 20 * HOUR, repair=NEVER)
+    abort = reader.runs(3 * MINUTE, "abort", POOL)
+    singles = each_of(2, catalogue.single, cpu=SMALL, kind="StatefulSet")
+    play(recommended(*singles, slow, abort, *reader.reads(7 * MINUTE), until=WINDOW + 8 * MINUTE))
+    (reading,) = reader.readings
+    assert reading.fields["returns"]
+    said = on_one_screen(reading.text)
+    assert "A user aborted the move before the new Pod of" in said
+    assert "why its new Pod failed" not in said
+
+
 def test_a_pause_is_the_state_until_the_surge_is_rolled_back() -> None:
     reader = Reader()
     pause = app(set_pause, WINDOW + 10 * SECOND, until=WINDOW + 2 * HOUR)

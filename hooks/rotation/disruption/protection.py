@@ -67,7 +67,7 @@ _TEXTS: Final[Mapping[Obstacle, tuple[str, str]]] = {
     ),
     Obstacle.CANNOT_ROTATE: (
         "noderotation cannot rotate its nodes and leaves their drift to Karpenter, because {unrotated}.",
-        "Run `noderotation check` for the details.",
+        "If that is a mistake, correct the NodePool or RotationPolicy {policy}.",
     ),
     Obstacle.NO_ROOM: (
         f"Karpenter allows {MAX_BUDGETS} disruption budgets in a NodePool, and {{count}} are yours.",

@@ -183,7 +183,9 @@ class _Review:
             return f"{_NOT_FAULTY}, and its rotation cannot start within jobs.closeBefore"
         check = self._checks.get(claim)
         check = self._checks.confirm(claim) if check and check.obstacle else None
-        return "" if check is None else check.obstacle
+        if check is None or not check.obstacle:
+            return ""
+        return f"{_NOT_FAULTY}, and {check.obstacle}"
 
     def _awaits_next_window(self, claim: Claim, closed_at: datetime) -> bool:
         """Return whether the Node has been closed during a window, and the next window can rotate it."""

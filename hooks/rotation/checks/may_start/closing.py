@@ -116,7 +116,7 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     obs = candidate.situation.obs
     blocker = start.candidate_blocker(candidate, start.NODE_CHECKS)
     if blocker is not None:
-        return f"the node is skipped for another reason ({blocker.counted_as})"
+        return f"its rotation cannot start ({blocker.counted_as})"
     if candidate.claim.pre_pull and node_may_be_tried_again(candidate.situation, candidate.claim):
         # A missing image fails every attempt, so the Node would keep the other Nodes from being closed.
         return "the node's pre-pull has failed, and its rotation is in its backoff"
@@ -146,7 +146,7 @@ def _workload_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     # Another rotation exhausts the PodDisruptionBudgets of its workloads only until the Pods have moved.
     if hazard is None or (since is not None and workloads_not_reserved(candidate)):
         return ""
-    return f"the node is skipped for another reason ({hazard.reason})"
+    return f"its rotation cannot start ({hazard.reason})"
 
 
 def _nears_last_chance(candidate: Candidate, jobs: Jobs, hazards: Sequence[Hazard]) -> bool:

@@ -10,7 +10,7 @@ from hooks.rotation.context import View
 from hooks.rotation.health.controllers import workloads_of_pods
 from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.moves import Return
-from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.nodes import ABORTED_BY_USER, Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.present import Action, Condition, NextStep, WorkloadState
 from hooks.rotation.model.reader import ReadError
@@ -251,7 +251,11 @@ def _after_return(view: View, entry: Return, old: Claim) -> NextStep:
     if causes == {Cause.WORKLOAD}:
         text = f"Ask the team of {workloads} to fix what keeps a new Pod from starting on any node."
         return NextStep(Action.INVESTIGATE, f"{text} {_RETRY}")
-    sentences = [f"Ask the team of {workloads} why its new Pod failed."]
+    if entry.cause.startswith(ABORTED_BY_USER):
+        # The Pod has not had its time, and may only have been starting.
+        sentences = [f"A user aborted the move before the new Pod of {workloads} was healthy."]
+    else:
+        sentences = [f"Ask the team of {workloads} why its new Pod failed."]
     if any(each.may_lack_a_lock for each in entry.failures):
         sentences.append("If two of its Pods cannot run at once, it needs the strategy Recreate.")
     sentences += _about_the_revision(view, entry, old)
