@@ -71,6 +71,5 @@ def test_the_readme_counts_the_clusters_in_which_a_workload_fared_worse() -> Non
         r"in (\d+) clusters?\*\*, and than with tuned Karpenter in (\d+)", measured
     )
     assert re.findall(
-        r"in (\d+) ordinary clusters?, and in (\d+) with a bad image \((\d+) and (\d+) against",
-        " ".join(README.split()),
-    ) == [(ordinary, stock, ordinary_tuned, tuned)]
+        r"in (\d+) ordinary clusters?, and in (\d+) with a bad image", " ".join(README.split())
+    ) == [(ordinary, stock), (ordinary_tuned, tuned)]
