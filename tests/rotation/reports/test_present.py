@@ -15,6 +15,7 @@ from hooks.cluster.events import event_body
 from hooks.protocol.core import parse_pod
 from hooks.rotation.context import View
 from hooks.rotation.model.moves import FailedWorkload, MoveState, MovingWorkload, Return, Returns
+from hooks.rotation.model.nodes import ABORTED_BY_USER
 from hooks.rotation.model.present import Action, Condition, Present
 from hooks.rotation.model.records import (
     Broken,
@@ -340,6 +341,16 @@ def test_no_pod_is_to_be_deleted_if_its_pdb_cannot_be_read(monkeypatch: pytest.M
     marks, objects, _ = STEPS["returning, PDB"]
     monkeypatch.setattr(Fleet, "budgets", refuse)
     assert present(marks, deployment("web"), *objects).step.action is Action.PIN_IMAGE
+
+
+def test_a_return_that_a_user_has_asked_for_blames_no_team() -> None:
+    workloads = (workload_key(parse_pod(web("a"))),)
+    entry = Return("a", "a", NOW - HOUR, workloads, cause=f"{ABORTED_BY_USER}. It was not Ready.")
+    marks = ours(returns=to_annotation(Returns((entry,))))
+    step = present(marks, PINNED, web("a"), deployment("web")).step
+    assert step.message.startswith(
+        "A user aborted the move before the new Pod of Deployment shop/web"
+    )
 
 
 def test_a_dump_without_pods_shows_no_workload_as_down() -> None:
