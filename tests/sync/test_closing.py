@@ -430,6 +430,10 @@ def _hosts_a_placeholder(world: World) -> None:
     world.pods.append(placeholder("other", "Running", on="n0"))
 
 
+def _opted_out(world: World) -> None:
+    world.nodes[0]["metadata"]["annotations"][names.DO_NOT_DISRUPT] = names.TRUE
+
+
 REOPENINGS: dict[str, Callable[[World], object]] = {
     "(Frozen)": scene.pool(freeze="2026-11-29T20:30:00Z"),
     "(Suspended)": with_spec(suspend=True),
@@ -448,9 +452,7 @@ REOPENINGS: dict[str, Callable[[World], object]] = {
     "cannot start within": lambda world: world.claims[0]["metadata"].update(
         creationTimestamp=YOUNG
     ),
-    "closed, and its rotation cannot start (optedOut)": lambda world: world.nodes[0]["metadata"][
-        "annotations"
-    ].update({names.DO_NOT_DISRUPT: names.TRUE}),
+    "closed, and its rotation cannot start (optedOut)": _opted_out,
     "default/cache can only run": _with_local_pod,
     "Pod default/step-2 ties it": _with_pending_step,
 }
