@@ -20,12 +20,12 @@ Cause: TypeAlias = tuple[Outcome | None, str]
 
 UNUSED_SUCCESSOR: Final = "UnusedSuccessor"
 NODEPOOL_DELETED: Final = "NodePoolDeleted"
-_REPAIR: Final[Cause] = (Outcome.INTERRUPTED, "NodeRepair")
+_UNHEALTHY: Final[Cause] = (Outcome.INTERRUPTED, "NodeRepair")
 _DISRUPTIONS: Final[dict[str, Cause]] = {
     "Drifted": (Outcome.DRIFTED, "Drifted"),
     "Empty": (Outcome.CONSOLIDATED, "Empty"),
     "Underutilized": (Outcome.CONSOLIDATED, "Underutilized"),
-    names.REPAIR_DISRUPTION: _REPAIR,
+    names.UNHEALTHY_DISRUPTION: _UNHEALTHY,
 }
 _INTERRUPTION: Final = "TerminatingOnInterruption"
 """The Event that the AWS provider emits after it has deleted a NodeClaim because of a notice."""
@@ -49,11 +49,12 @@ def cause_of(claim: Claim) -> Cause:
         return Outcome.ROTATED, ""
     if since is not None and expiry is not None and since >= expiry.replace(microsecond=0):
         return Outcome.EXPIRED, ""
-    # A forceful repair sets the termination time to the present before it deletes the NodeClaim, and
-    # before Karpenter 1.15 leaves no other trace. Otherwise that time is a terminationGracePeriod later.
+    # Karpenter's forceful node repair sets the termination time to the present before it deletes the
+    # NodeClaim, and before Karpenter 1.15 leaves no other trace. Otherwise that time is a
+    # terminationGracePeriod later.
     forced = since and isinstance(claim.terminates_at, datetime) and claim.terminates_at <= since
     if forced and claim.termination_grace_period != timedelta(0):
-        return _REPAIR
+        return _UNHEALTHY
     # Karpenter sets the condition before it launches a replacement, and removes it if it changes its mind.
     return _DISRUPTIONS.get(claim.disruption, (Outcome.DELETED if since else None, ""))
 
@@ -66,4 +67,4 @@ def cause_in_events(events: Iterable[tuple[str, str]]) -> Cause:
     note = notes.get("DisruptionTerminating", "")
     found = (cause for reason, cause in _DISRUPTIONS.items() if reason in note)
     # Karpenter deletes a node whose reboot has failed, without the Event of a disruption.
-    return next(found, _REPAIR if "RebootFailed" in notes else (None, ""))
+    return next(found, _UNHEALTHY if "RebootFailed" in notes else (None, ""))

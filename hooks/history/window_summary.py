@@ -160,7 +160,7 @@ def summary_event(
 def _failures(
     window: ClosedWindow, records: Sequence[RotationRecord], incidents: Sequence[Incident]
 ) -> Iterator[str]:
-    """Yield sentences about the failures in the window, of which a repair leaves no trace on a NodePool."""
+    """Yield sentences about the failures in the window, of which a fix leaves no trace on a NodePool."""
     recent = [each for each in incidents if (each.resumed_at or each.at) >= window.opened]
     if failed := sorted({title for each in recent for title in each.workloads}):
         yield f"Workloads that failed after a rotation: {format_name_list(failed, _MAX_NAMES)}."

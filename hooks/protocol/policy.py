@@ -7,7 +7,7 @@ An InvalidPolicy keeps its NodePool selector if the selector is valid. If that s
 specific match for a NodePool, the NodePool is not rotated, even if a valid policy also selects it.
 
 The schema is in :mod:`hooks.protocol.policy_shapes`, the error messages are in
-:mod:`hooks.protocol.manifest_errors`, and :mod:`hooks.rotation.policy` interprets valid policies.
+:mod:`hooks.protocol.manifests.errors`, and :mod:`hooks.rotation.policy` interprets valid policies.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from typing_extensions import TypedDict
 
 from hooks.lru import LRUCache
 from hooks.protocol.common_fields import Name, require_timestamp
-from hooks.protocol.manifest_errors import (
+from hooks.protocol.manifests.errors import (
     REQUIRED_MESSAGE,
     Location,
     field_finding,
@@ -31,6 +31,7 @@ from hooks.protocol.manifest_errors import (
     name_findings,
     validation_findings,
 )
+from hooks.protocol.manifests.unknown_fields import fields_of, unknown_field_message
 from hooks.protocol.policy_formats import AGE_KEYWORDS, CALENDAR
 from hooks.protocol.policy_shapes import (
     DriftSpec,
@@ -42,7 +43,6 @@ from hooks.protocol.policy_shapes import (
     PrePullSpec,
     SafetySpec,
 )
-from hooks.protocol.unknown_fields import fields_of, unknown_field_message
 from hooks.rotation.model.codes import Finding, ObjectCode
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
 from hooks.rotation.model.holds import HoldQuery

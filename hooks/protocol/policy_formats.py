@@ -60,7 +60,7 @@ def _validation_error(kind: str, message: str) -> PydanticCustomError:
     """Return the pydantic error to raise for an invalid field of a RotationPolicy.
 
     ``message`` states what the value must be. ``kind`` is the error type, such as "duration".
-    :mod:`hooks.protocol.manifest_errors` later adds the invalid value to the message, and uses ``kind``
+    :mod:`hooks.protocol.manifests.errors` later adds the invalid value to the message, and uses ``kind``
     to choose a suggested correction.
     """
     return PydanticCustomError(kind, "{says}", {"says": message})

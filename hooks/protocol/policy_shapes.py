@@ -24,6 +24,7 @@ from pydantic_core import PydanticCustomError
 
 from hooks import names
 from hooks.protocol.common_fields import require_timestamp
+from hooks.protocol.manifests.suggestions import format_value
 from hooks.protocol.policy_formats import (
     AGE_KEYWORDS,
     CALENDAR,
@@ -44,7 +45,6 @@ from hooks.protocol.policy_formats import (
     WindowStart,
     is_label_key,
 )
-from hooks.protocol.suggestions import format_value
 from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.model.holds import MAX_HOLD_QUERIES
 

@@ -43,16 +43,16 @@ from hooks.rotation.state.annotations import (
 )
 from hooks.rotation.steps import drain, finish, move, move_end, rollback, rounds, surge, way_back
 from hooks.rotation.steps.start import begin, give_way
+from hooks.rotation.trust.repair.review import review_repairs
+from hooks.rotation.trust.returns import review_returns
+from hooks.rotation.trust.setbacks import record_setbacks
+from hooks.rotation.trust.verify.lanes import review_rotations
 from hooks.rotation.upkeep.closed_nodes import with_closed_nodes
 from hooks.rotation.upkeep.detach_check import review_detach_check
 from hooks.rotation.upkeep.drift import review_drift_probe
 from hooks.rotation.upkeep.move_permissions import review_permissions
 from hooks.rotation.upkeep.registration import record_registration
-from hooks.rotation.upkeep.repair.review import review_repairs
-from hooks.rotation.upkeep.returns import review_returns
-from hooks.rotation.upkeep.setbacks import record_setbacks
 from hooks.rotation.upkeep.urgent import review_urgent_request
-from hooks.rotation.upkeep.verify.lanes import review_rotations
 
 ContextT = TypeVar("ContextT")
 

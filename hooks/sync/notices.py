@@ -14,7 +14,7 @@ from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import affected_workloads
-from hooks.rotation.upkeep.returns import returns_in_progress
+from hooks.rotation.trust.returns import returns_in_progress
 
 
 def with_present(

@@ -14,7 +14,7 @@ from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import parse_nodeclaim
-from hooks.protocol.nodepool_file import parse_nodepool_file
+from hooks.protocol.manifests.nodepool_file import parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.disruption.budgets import active_until, drift_budgets_of
 from hooks.rotation.disruption.unrenewed import block_end, is_blocked_by_user

@@ -9,7 +9,7 @@ from datetime import datetime
 import click
 from click.core import ParameterSource
 
-from hooks.protocol.suggestions import closest_names
+from hooks.protocol.manifests.suggestions import closest_names
 from hooks.rotation.disruption.unrenewed import block_end
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.apply.procedure import Dialogue, apply_suggestion, within_permissions

@@ -556,7 +556,7 @@ def _judge(result: DryRunResult, what: str, fix: str) -> Outcome:
     if "cannot impersonate" in text or "does not support dry run" in text:
         raise CannotCheck(f"The API server refused to try {what}.", "", text)
     if "failed calling webhook" in text:
-        fix = "Repair or remove the admission webhook that the refusal names."
+        fix = "Fix or remove the admission webhook that the refusal names."
     elif not isinstance(error, Refused) or error.status == HTTPStatus.UNAUTHORIZED:
         raise error
     return failed(f"The cluster refuses {what}.", fix, text)

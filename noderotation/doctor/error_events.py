@@ -15,8 +15,8 @@ from hooks.cluster.responses import Json
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.results import CannotCheck
 
-RECENT: Final = timedelta(minutes=10)
-"""How old a recent Event can be. Metacontroller updates a repeated Event only every five minutes."""
+ERROR_COUNTS_FOR: Final = timedelta(minutes=10)
+"""How long an error Event counts. Metacontroller updates a repeated Event only every five minutes."""
 _SETTLING: Final = timedelta(seconds=30)
 """How long a Service, a cached DNS answer or Metacontroller's list of API resources can lag behind."""
 _NOT_THERE_YET: Final = re.compile(

@@ -20,7 +20,12 @@ from hooks import names
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.resources import PODS
 from hooks.telemetry.definitions import HOOK_DURATION
-from noderotation.doctor.error_events import RECENT, is_from_start_up, last_seen, read_error_events
+from noderotation.doctor.error_events import (
+    ERROR_COUNTS_FOR,
+    is_from_start_up,
+    last_seen,
+    read_error_events,
+)
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import (
     CannotCheck,
@@ -239,7 +244,7 @@ def _sync_errors(installation: Installation, calls: Status) -> Outcome:
     """Return the outcome for Metacontroller's error Events. ``calls`` is the status of ``hook-calls``."""
     reached = calls in {Status.PASSED, Status.WARNING}
     errors = read_error_events(installation)
-    since = datetime.now(UTC) - RECENT
+    since = datetime.now(UTC) - ERROR_COUNTS_FOR
     events = [event for event in errors.events if last_seen(event) > since]
     if not events:
         errors.require_complete()

@@ -17,7 +17,7 @@ from hooks import names
 from hooks.cluster.errors import NotServed
 from hooks.cluster.resources import NODEINVENTORIES, event_resource_of
 from hooks.cluster.responses import Json
-from noderotation.doctor.error_events import RECENT, last_seen, read_error_events
+from noderotation.doctor.error_events import ERROR_COUNTS_FOR, last_seen, read_error_events
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed
 
@@ -106,7 +106,7 @@ def _require_no_error_since(installation: Installation, last_sync: datetime, now
         if last_seen(event) < last_sync:
             continue
         # Metacontroller retries a controller that it cannot start less often than every ten minutes.
-        if event["reason"] == "CreateError" or now < last_seen(event) + RECENT:
+        if event["reason"] == "CreateError" or now < last_seen(event) + ERROR_COUNTS_FOR:
             raise CannotCheck(
                 f"Metacontroller reported a {event['reason']} at {last_seen(event):%H:%M:%S} UTC, and "
                 "nothing shows that a NodePool was synced since then.",

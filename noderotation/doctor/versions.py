@@ -9,8 +9,8 @@ from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
+from hooks.protocol.manifests.unknown_fields import fields_of
 from hooks.protocol.policy_shapes import PolicySpec
-from hooks.protocol.unknown_fields import fields_of
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 from noderotation.doctor.workloads import find

@@ -7,7 +7,7 @@ from typing import Final
 
 import click
 
-from hooks.protocol.suggestions import as_sentence, time_of_day_hint
+from hooks.protocol.manifests.suggestions import as_sentence, time_of_day_hint
 from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.policy.windows import format_clock
 from noderotation.flags.shared import combined, grouped

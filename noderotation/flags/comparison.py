@@ -7,7 +7,7 @@ from typing import Final
 
 import click
 
-from hooks.protocol.suggestions import format_value
+from hooks.protocol.manifests.suggestions import format_value
 from hooks.protocol.weekdays import parse_weekdays
 from noderotation.flags.shared import combined
 from noderotation.flags.values import duration_flag, zone_flag

@@ -10,7 +10,7 @@ from typing import Final
 
 import click
 
-from hooks.protocol.suggestions import closest_names
+from hooks.protocol.manifests.suggestions import closest_names
 from hooks.rotation.model.durations import ZERO, parse_flag_duration
 from hooks.rotation.policy.zones import load_zone
 from noderotation.flags.shared import Flags, combined, grouped, source_flags

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import click
 
-from hooks.protocol.suggestions import as_sentence, format_value, time_zone_hint
+from hooks.protocol.manifests.suggestions import as_sentence, format_value, time_zone_hint
 from hooks.rotation.model.durations import ZERO, format_human_duration, parse_flag_duration
 from hooks.rotation.policy.zones import is_known_zone
 from noderotation.flags.shared import Flags

@@ -142,7 +142,7 @@ def _template_doubts(fleet: Fleet, old: Pool, new: Pool, claims: Sequence[Claim]
     if new.failures is not None or new.returns.moves:
         yield (
             f"Pods have failed on new nodes of NodePool {new.name}. The forecast does not model whether"
-            " the new template repairs that."
+            " the new template fixes that."
         )
     added = [rule for rule in new.requirements if rule not in old.requirements]
     for rule in added:

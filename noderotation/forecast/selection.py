@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from hooks.protocol.suggestions import closest_names
+from hooks.protocol.manifests.suggestions import closest_names
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod

@@ -18,7 +18,7 @@ from hooks import names
 from hooks.cluster.errors import NotServed
 from hooks.cluster.parsing import parse_named
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
+from hooks.protocol.manifests.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.checks.may_start.pool_checks import SUSPEND_SETTING
 from hooks.rotation.model.disruption import DEFAULT_BUDGETS

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, Final, TypeAlias, TypeVar
 
 from hooks.protocol.errors import ShapeError
-from hooks.protocol.suggestions import format_value
+from hooks.protocol.manifests.suggestions import format_value
 from noderotation.console import MAX_DEPTH, TOO_DEEP, InputError, print_note
 from noderotation.inputs.file_text import MIB, UnusableText, read_text
 from noderotation.inputs.text_values import parse_values

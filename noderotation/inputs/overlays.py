@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from hooks import names
-from hooks.protocol.suggestions import format_value
+from hooks.protocol.manifests.suggestions import format_value
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.forecast.wording import counted
 from noderotation.inputs import reactions

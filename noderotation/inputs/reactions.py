@@ -13,9 +13,9 @@ from hooks.protocol.common_fields import parse_requirements
 from hooks.protocol.controllers import parse_controller
 from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import defaults_of
-from hooks.protocol.nodepool_file import parse_nodepool_file
+from hooks.protocol.manifests.nodepool_file import parse_nodepool_file
+from hooks.protocol.manifests.suggestions import format_value
 from hooks.protocol.policy import parse_policy
-from hooks.protocol.suggestions import format_value
 from hooks.rotation.disruption.budgets import blocks_drift, drift_budgets_of
 from hooks.rotation.model.durations import parse_karpenter_duration
 from hooks.rotation.model.pods import Pod

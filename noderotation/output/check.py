@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from datetime import timedelta
 from itertools import groupby
 from typing import Final
+
+from typing_extensions import override
 
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
@@ -50,6 +53,20 @@ _NO_ROTATION: Final = frozenset(
     }
 )
 """The warnings that mean that the NodePool's nodes are not rotated in any window."""
+_SEE_WARNINGS: Final = "See the warnings below."
+
+
+@dataclass(frozen=True, slots=True)
+class _Verdict:
+    """Whether a NodePool's windows are sufficient."""
+
+    text: str
+    pointer: str = ""
+    """Where the long report explains the verdict. The short report has its findings above instead."""
+
+    @override
+    def __str__(self) -> str:
+        return f"{self.text} {self.pointer}" if self.pointer else self.text
 
 
 def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
@@ -95,7 +112,8 @@ def as_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) -> str
     for entry in report.figures:
         codes = {row.finding.code for row in report.rows if row.pool == entry.pool}
         policy = f'RotationPolicy "{entry.policy}", with the strategy {entry.strategy}'
-        alike[policy, _describe_schedule(entry, codes)].append(entry.pool)
+        sentences = (str(_judge_windows(entry, codes)), *_describe_schedule(entry, codes))
+        alike[policy, sentences].append(entry.pool)
     blocks = [_nodepool_lines(pools, *key, report.rows) for key, pools in alike.items()]
     governed_pools = {entry.pool for entry in report.figures}
     blocks += _by_subject(
@@ -122,9 +140,8 @@ def as_short_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) 
     pools_by_verdict = defaultdict(list)
     for entry in report.figures:
         codes = {row.finding.code for row in report.rows if row.pool == entry.pool}
-        verdict, *schedule = _describe_schedule(entry, codes)
-        pools_by_verdict[verdict.partition(" See the ")[0]].append(entry.pool)
-        pools_by_schedule[" ".join(schedule)].append(entry.pool)
+        pools_by_verdict[_judge_windows(entry, codes).text].append(entry.pool)
+        pools_by_schedule[" ".join(_describe_schedule(entry, codes))].append(entry.pool)
     others = [f"{named_pools(pools, 3)}: {text}" for text, pools in pools_by_verdict.items()]
     if advice:
         others.append(_short_advice(report, advice))
@@ -185,43 +202,56 @@ def _nodepool_lines(
 
 def _describe_schedule(entry: PoolSchedule, codes: set[str]) -> tuple[str, ...]:
     return (
-        _describe_obstacle(entry, codes) or _describe_sufficiency(entry, codes),
         *_describe_age(entry),
         _describe_capacity(entry),
         *(() if codes & _NO_ROTATION else _describe_life(entry)),
     )
 
 
-def _describe_obstacle(entry: PoolSchedule, codes: set[str]) -> str | None:
-    """Return a sentence about what keeps rotations from starting at all, or None if nothing does."""
+def _judge_windows(entry: PoolSchedule, codes: set[str]) -> _Verdict:
+    return _find_obstacle(entry, codes) or _judge_sufficiency(entry, codes)
+
+
+def _find_obstacle(entry: PoolSchedule, codes: set[str]) -> _Verdict | None:
+    """Return what keeps rotations from starting at all, or None if nothing does."""
     if not entry.expire_after_valid:
-        return "The maintenance windows cannot be checked, because the NodePool's expireAfter is invalid."
+        return _Verdict(
+            "The maintenance windows cannot be checked, because the NodePool's expireAfter is invalid."
+        )
     if codes & _TOO_FEW_WINDOWS:
-        return "The maintenance windows are not sufficient. See the fatal finding below."
+        return _Verdict(
+            "The maintenance windows are not sufficient.", "See the fatal finding below."
+        )
     if codes & _NO_ROTATION:
-        return "The nodes will not be rotated, whatever the windows are. See the warnings below."
+        return _Verdict("The nodes will not be rotated, whatever the windows are.", _SEE_WARNINGS)
     if entry.lacks_room:
-        return (
+        return _Verdict(
             "The NodePool's spec.limits leave no room for one more node of its average size, so "
             "rotations may not start in any window. Run `noderotation suggest` for advice."
         )
     return None
 
 
-def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
-    """Return a sentence that says whether the windows are sufficient, given the NodePool's finding codes."""
+def _judge_sufficiency(entry: PoolSchedule, codes: set[str]) -> _Verdict:
+    """Return whether the windows are sufficient, given the NodePool's finding codes."""
     if codes & _NODES_AT_RISK:
-        return (
-            "The maintenance windows may not leave enough time to rotate every node before it "
-            "expires. See the warnings below."
+        return _Verdict(
+            "The maintenance windows may not leave enough time to rotate every node before it expires.",
+            _SEE_WARNINGS,
         )
     if Code.MAX_AGE_TOO_SHORT in codes:
-        return "The maintenance windows are too rare for maxAge. See the warnings below."
+        return _Verdict("The maintenance windows are too rare for maxAge.", _SEE_WARNINGS)
     if entry.schedule.expire_after is None and entry.max_age is not None:
-        return "The maintenance windows leave enough time to rotate the nodes before maxAge."
+        return _Verdict(
+            "The maintenance windows leave enough time to rotate the nodes before maxAge."
+        )
     if entry.schedule.expire_after is None:
-        return "New nodes of this NodePool never expire, so any maintenance windows are sufficient."
-    return "The maintenance windows leave enough time to rotate the nodes before they expire."
+        return _Verdict(
+            "New nodes of this NodePool never expire, so any maintenance windows are sufficient."
+        )
+    return _Verdict(
+        "The maintenance windows leave enough time to rotate the nodes before they expire."
+    )
 
 
 def _describe_age(entry: PoolSchedule) -> Iterator[str]:

@@ -183,7 +183,7 @@ def _unblock_advice(move: PodMove) -> str:
     if len(replica.budgets) > 1:
         return "Change the PDBs' selectors so that only one matches the Pod."
     if replica.exhausted_budget:
-        return "Repair the workload's Pods that are not Ready."
+        return "Fix the workload's Pods that are not Ready."
     if not replica.budgets:
         return UNBLOCK_ADVICE
     advice = "Change the PDB or the replicas to allow one eviction."

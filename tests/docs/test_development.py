@@ -9,7 +9,7 @@ import pytest
 from hooks import names
 from hooks.drain.progress import TABLE as SYNCS
 from hooks.rotation.reconcile import TABLE
-from hooks.rotation.upkeep.verify.table import TABLE as VERIFICATION
+from hooks.rotation.trust.verify.table import TABLE as VERIFICATION
 from tests.docs.pages import ROOT, section
 
 DEVELOPMENT = ROOT / "docs" / "development"

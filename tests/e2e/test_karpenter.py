@@ -9,7 +9,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.karpenter import parse_nodeclaim
-from hooks.protocol.nodepool_file import _FIELDS
+from hooks.protocol.manifests.nodepool_file import _FIELDS
 from hooks.rotation.disruption.budgets import budget_for
 from hooks.rotation.policy.consolidation import ALWAYS
 from tests.e2e.control_plane import ControlPlane
@@ -134,7 +134,7 @@ def test_the_advised_budgets_allow_a_repair_and_it_is_recorded(stage: RealStage)
     set_condition(stage, node, "KWOKUnhealthy", "True")
     driver.stays("a budget of 0 without reasons blocks the repair", driver.kept(claim), 55)
     stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": {"budgets": ADVISED_BUDGETS}}})
-    assert parse_nodeclaim(driver.deleted(claim).object).disruption == names.REPAIR_DISRUPTION
+    assert parse_nodeclaim(driver.deleted(claim).object).disruption == names.UNHEALTHY_DISRUPTION
     assert recorded_cause(driver, claim) == ("Interrupted", "NodeRepair")
 
 

@@ -89,9 +89,7 @@ def test_the_summary_does_not_pass_over_a_halt_that_has_ended() -> None:
     assert "StatefulSet db/db. Halts that have ended: 1." in summary
 
 
-@pytest.mark.parametrize(
-    ("fails", "step"), [(False, "End the incident"), (True, "Repair the query")]
-)
+@pytest.mark.parametrize(("fails", "step"), [(False, "End the incident"), (True, "Fix the query")])
 def test_a_hold_has_the_same_step_in_the_status_and_the_summary(*, fails: bool, step: str) -> None:
     night = held(fails=fails)
     assert night.opening("05:25").startswith(f"{NOTHING_DOWN} Stopped: Rotations are on hold")

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks import names
-from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
+from hooks.protocol.manifests.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.rotation.model.parsed import Malformed
 
 Json = dict[str, Any]

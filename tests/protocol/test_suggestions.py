@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hooks.protocol import suggestions
+from hooks.protocol.manifests import suggestions
 
 
 @pytest.mark.parametrize(

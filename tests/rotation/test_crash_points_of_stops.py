@@ -10,7 +10,7 @@ import copy
 import json
 import math
 from collections.abc import Callable
-from datetime import datetime
+from datetime import datetime, timedelta
 from itertools import product
 
 import pytest
@@ -18,7 +18,6 @@ from structlog.testing import capture_logs
 
 from hooks import names
 from hooks.prometheus import Prometheus
-from hooks.rotation.model.durations import HALF_A_DAY
 from hooks.rotation.model.holds import QueryResult
 from hooks.rotation.model.urgent import Repairs
 from hooks.rotation.move_context import MovingRotation
@@ -205,7 +204,9 @@ def _safety(request: Json) -> Json:
 def _invent_a_repair(request: Json) -> None:
     since = datetime.fromisoformat(_claim_notes(request)[names.STARTED_AT])
     old = frozenset({"old"})
-    _pool_notes(request)[names.REPAIR] = to_annotation(Repairs(since, since + HALF_A_DAY, old, old))
+    _pool_notes(request)[names.REPAIR] = to_annotation(
+        Repairs(since, since + timedelta(hours=12), old, old)
+    )
 
 
 FORGERIES: dict[str, Callable[[Json], object]] = {

@@ -14,7 +14,7 @@ from hooks.rotation.health import controllers
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.upkeep.verify import judge
+from hooks.rotation.trust.verify import judge
 from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER, REJECTED_IMAGES
 from noderotation.simulator.cluster.objects import name_of

@@ -41,10 +41,10 @@ from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state import closed_nodes, evictions
 from hooks.rotation.state.node_marks import NodeChange
 from hooks.rotation.steps import blocked_drain, finish, move, placeholder, way_back
+from hooks.rotation.trust import halt, setbacks
+from hooks.rotation.trust.repair import review
+from hooks.rotation.trust.verify import context as verify
 from hooks.rotation.upkeep import closed_nodes as closing
-from hooks.rotation.upkeep import halt, setbacks
-from hooks.rotation.upkeep.repair import review
-from hooks.rotation.upkeep.verify import context as verify
 from hooks.sync import deciding
 from hooks.sync.budgets import BudgetKeeper
 from tests.search import budget_judge, passes, shared_judge, stop_judge

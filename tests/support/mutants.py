@@ -88,7 +88,7 @@ MUTANTS = (
                 "pass",
             ),
             Substitution(
-                "hooks/rotation/upkeep/verify/lanes.py",
+                "hooks/rotation/trust/verify/lanes.py",
                 "review = _verify_at_once(view, policy)",
                 "review = Review()",
             ),

@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 from hooks.rotation.checks.may_write import dead_pods
-from hooks.rotation.upkeep.repair import diagnosis
+from hooks.rotation.trust.repair import diagnosis
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
 from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
 from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of

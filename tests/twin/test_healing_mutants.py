@@ -12,10 +12,10 @@ from hooks.rotation.checks.may_start import drift_soak
 from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.state import evictions
+from hooks.rotation.trust.repair import review
+from hooks.rotation.trust.repair.diagnosis import Examiner
+from hooks.rotation.trust.verify import actions
 from hooks.rotation.upkeep import closed_nodes
-from hooks.rotation.upkeep.repair import review
-from hooks.rotation.upkeep.repair.diagnosis import Examiner
-from hooks.rotation.upkeep.verify import actions
 from tests.twin import test_healing as healing
 from tests.twin import test_judging_images as judging
 

@@ -6,7 +6,7 @@ The commands, the RotationPolicy's status and the alert all use :func:`protectio
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
@@ -51,34 +51,50 @@ _OWN_NODEPOOL: Final = (
 _MAX_QUOTE: Final = 500
 _MAX_OF_USER: Final = MAX_BUDGETS - len(BudgetPurpose)
 """The number of the user's budgets that leaves room for one of noderotation's for each purpose."""
-_TEXTS: Final[Mapping[Obstacle, tuple[str, str]]] = {
-    Obstacle.BUILT_IN: ("EKS Auto Mode allows no change to a built-in NodePool.", _OWN_NODEPOOL),
-    Obstacle.NOT_MANAGED: (
+
+
+@dataclass(frozen=True, slots=True)
+class _Explanation:
+    """Why a NodePool is not protected, and what the user should do."""
+
+    why: str
+    advice: str
+    introduces_budgets: bool = False
+    """Whether the advice is followed by disruption budgets that the user can add."""
+
+
+_EXPLANATIONS: Final[Mapping[Obstacle, _Explanation]] = {
+    Obstacle.BUILT_IN: _Explanation(
+        "EKS Auto Mode allows no change to a built-in NodePool.", _OWN_NODEPOOL
+    ),
+    Obstacle.NOT_MANAGED: _Explanation(
         "Disruption budgets are missing.",
         "Set manageBudgets: true in RotationPolicy {policy}, or add these to the existing budgets:",
+        introduces_budgets=True,
     ),
-    Obstacle.DRY_RUN: (
+    Obstacle.DRY_RUN: _Explanation(
         "RotationPolicy {policy} is a dry run, so noderotation writes no disruption budgets.",
         "Remove dryRun when you are ready.",
     ),
-    Obstacle.REMOVED: (
+    Obstacle.REMOVED: _Explanation(
         "Another tool has removed noderotation's disruption budgets, and may keep doing so.",
         "Make that tool ignore spec.disruption.budgets, or add these to its manifest:",
+        introduces_budgets=True,
     ),
-    Obstacle.CANNOT_ROTATE: (
+    Obstacle.CANNOT_ROTATE: _Explanation(
         "noderotation cannot rotate its nodes and leaves their drift to Karpenter, because {unrotated}.",
         "If that is a mistake, correct the NodePool or RotationPolicy {policy}.",
     ),
-    Obstacle.NO_ROOM: (
+    Obstacle.NO_ROOM: _Explanation(
         f"Karpenter allows {MAX_BUDGETS} disruption budgets in a NodePool, and {{count}} are yours.",
         f"Keep at most {_MAX_OF_USER} of them.",
     ),
-    Obstacle.NOT_WRITTEN: (
+    Obstacle.NOT_WRITTEN: _Explanation(
         "noderotation has not written or renewed its disruption budgets.",
         "If this lasts, check that noderotation and Metacontroller run, and that no tool reverts them.",
     ),
 }
-"""The cause and the advice for the obstacles whose text has only one form."""
+"""The explanations of the obstacles whose text has only one form."""
 
 
 def protection_gap(pool: Pool, policy: Policy | None, now: datetime) -> Gap | None:
@@ -103,24 +119,32 @@ def protection_gap(pool: Pool, policy: Policy | None, now: datetime) -> Gap | No
         return None
     if obstacle is None:
         obstacle = _why_not_written(pool.disruption)
-    why, advice = _explain(obstacle, pool, policy, now)
-    gap = Gap(obstacle, drift, consolidation, why, advice, drift_from=block_end(pool, now))
-    return _with_budgets_to_add(gap, pauses, pool, policy, now)
+    return _describe_gap(
+        obstacle, pool, policy, now, pauses, drift=drift, consolidation=consolidation
+    )
 
 
-def _with_budgets_to_add(
-    gap: Gap, pauses: tuple[Mapping[str, object], ...], pool: Pool, policy: Policy, now: datetime
+def _describe_gap(
+    obstacle: Obstacle,
+    pool: Pool,
+    policy: Policy,
+    now: datetime,
+    pauses: tuple[Mapping[str, object], ...],
+    *,
+    drift: bool,
+    consolidation: bool,
 ) -> Gap:
-    """Return the gap with the budgets that its advice announces, and with their cost."""
-    if not gap.advice.endswith(":"):
+    """Return the gap with its advice, the budgets that the advice announces, and their cost."""
+    budgets = (DRIFT_BUDGET, *pauses) if drift else pauses
+    text = _explain(obstacle, pool, policy, now, lacks_budgets=bool(budgets))
+    end = block_end(pool, now)
+    gap = Gap(obstacle, drift, consolidation, text.why, text.advice, drift_from=end)
+    if not text.introduces_budgets:
         return with_way_to_end_block(gap)
-    if gap.obstacle is Obstacle.NOT_MANAGED and gap.drift_from is not None:
+    if obstacle is Obstacle.NOT_MANAGED and end is not None:
         gap = replace(gap, why=f"Nothing renews the drift block. {END_NOW}")
     if pauses:
         gap = replace(gap, why=f"{gap.why} {_cost_of_pauses(pool, policy, now)}")
-    budgets = (DRIFT_BUDGET, *pauses) if gap.drift else pauses
-    if not budgets:
-        return replace(gap, advice=f"{gap.advice.partition(', or ')[0]}.")
     return replace(gap, budgets=budgets)
 
 
@@ -222,37 +246,48 @@ def _missing_pauses(
     return pause.budgets
 
 
-def _explain(obstacle: Obstacle, pool: Pool, policy: Policy, now: datetime) -> tuple[str, str]:
-    """Return a sentence with the cause, and one with the advice."""
+def _explain(
+    obstacle: Obstacle, pool: Pool, policy: Policy, now: datetime, *, lacks_budgets: bool
+) -> _Explanation:
+    """Return the cause and the advice. ``lacks_budgets`` means that there are budgets for a user to add."""
     disruption = pool.disruption
     if obstacle is Obstacle.LISTED:
         return _explain_listed(disruption, policy)
     if obstacle is Obstacle.REFUSED:
-        allow = "Allow noderotation to change spec.disruption.budgets, or add these yourself:"
-        if disruption.refusal == PERMISSION_MISSING:
-            return "noderotation lacks the permission to patch NodePools.", _GRANT
-        return disruption.refusal[:_MAX_QUOTE], allow
+        return _explain_refusal(disruption.refusal, lacks_budgets=lacks_budgets)
     values = {
         "policy": policy.name,
         "unrotated": why_not_rotated(pool, policy, now),
         "count": len(disruption.of_user),
     }
-    why, advice = _TEXTS[obstacle]
-    return why.format_map(values), advice.format_map(values)
+    text = _EXPLANATIONS[obstacle]
+    return replace(text, why=text.why.format_map(values), advice=text.advice.format_map(values))
 
 
-def _explain_listed(disruption: Disruption, policy: Policy) -> tuple[str, str]:
+def _explain_refusal(refusal: str, *, lacks_budgets: bool) -> _Explanation:
+    if refusal == PERMISSION_MISSING:
+        return _Explanation("noderotation lacks the permission to patch NodePools.", _GRANT)
+    why = refusal[:_MAX_QUOTE]
+    allow = "Allow noderotation to change spec.disruption.budgets"
+    # The pause for a user's freeze or an urgent rotation is needed only once, so none is printed.
+    if not lacks_budgets:
+        return _Explanation(why, f"{allow}.")
+    return _Explanation(why, f"{allow}, or add these yourself:", introduces_budgets=True)
+
+
+def _explain_listed(disruption: Disruption, policy: Policy) -> _Explanation:
     tool = disruption.listed_by
     if tool == AKS:
-        return "AKS applies this NodePool, and sets its disruption budgets.", _OWN_NODEPOOL
+        why = "AKS applies this NodePool, and sets its disruption budgets."
+        return _Explanation(why, _OWN_NODEPOOL)
     manifest = "The manifest" if tool == MANIFEST else f"The manifest that {tool} applies"
     why = f"{manifest} lists spec.disruption.budgets, so noderotation does not change them."
     # Removing the list would unblock drift for as long as the hook server has not added its own block.
     if any(map(blocks_drift, disruption.of_user)):
-        return why, "Add these to its list:"
+        return _Explanation(why, "Add these to its list:", introduces_budgets=True)
     setting = "" if policy.manage_budgets else f" and set manageBudgets: true in {policy.name}"
     removal = f"Remove budgets from the manifest{setting} if you need none of its entries"
-    return why, f"{removal}, or add these to its list:"
+    return _Explanation(why, f"{removal}, or add these to its list:", introduces_budgets=True)
 
 
 def refusal_message(message: str, *, is_by_rbac: bool) -> str:

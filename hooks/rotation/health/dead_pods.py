@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from hooks.rotation.health.controllers import belongs_to, read_pods, workload_of
-from hooks.rotation.health.verdict import MAX_STARTUP, RECENT, Terms, failing_since, judge
+from hooks.rotation.health.verdict import LONG_RUN, MAX_STARTUP, Terms, failing_since, judge
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
@@ -32,7 +32,7 @@ def is_dead(pod: Pod, now: datetime, terms: Terms) -> bool:
 def _may_be_recovering(pod: Pod, now: datetime) -> bool:
     """Return whether the Pod has crashed after a long run, and may be replaying a log."""
     crash = pod.last_crash
-    if crash is None or crash.ran < RECENT:
+    if crash is None or crash.ran < LONG_RUN:
         return False
     return now - (crash.restarted or now) < MAX_STARTUP
 

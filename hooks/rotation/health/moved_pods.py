@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
 
@@ -22,7 +22,7 @@ from hooks.rotation.health.recovery import (
 )
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.siblings import fails_on_old_node_too
-from hooks.rotation.health.verdict import RECENT, Terms, judge
+from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.health.versions import has_same_version, version_hash, version_hashes
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
@@ -33,6 +33,10 @@ from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.verdicts import Cause, Sign, Verdict
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
+_LOSS_COUNTS_FOR: Final = timedelta(hours=1)
+"""How long a lost Pod counts against its new node. Nodes are also lost by chance, as spot nodes are."""
+_LONGEST_DOUBT: Final = timedelta(hours=1)
+"""The longest wait for a Pod to exit again, after an exit that another rotation may have caused."""
 _OLDEST: Final = 2
 """How many of the first rotations are watched. A fault that takes long to show shows there first."""
 _LATEST: Final = 3
@@ -164,7 +168,7 @@ def _failures_on(
                 continue
             verdict = replace(verdict, deadline=max(verdict.deadline, awaited_until))
         failure = FailingPod(verdict, workload, rotation)
-        if verdict.sign is Sign.LOST and now - verdict.since < RECENT:
+        if verdict.sign is Sign.LOST and now - verdict.since < _LOSS_COUNTS_FOR:
             losses.append(failure)
         elif pod.key in running and (
             compared := _compared_with_siblings(reader, failure, terms, now)
@@ -190,7 +194,9 @@ def _end_of_doubt(reader: Reader, verdict: Verdict, safety: Safety) -> datetime 
         return None
     if not any(_may_have_caused(pool, crash.exited_at, safety) for pool in reader.pools()):
         return None
-    return add_clamped(crash.exited_at, max(min(2 * crash.ran, RECENT), safety.recovery_timeout))
+    return add_clamped(
+        crash.exited_at, max(min(2 * crash.ran, _LONGEST_DOUBT), safety.recovery_timeout)
+    )
 
 
 def _may_have_caused(pool: Pool, exited_at: datetime, safety: Safety) -> bool:

@@ -8,7 +8,7 @@ from hooks.rotation.health.controllers import read_health, runs_rotations, workl
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.shortages import short_since
 from hooks.rotation.health.siblings import fails_on_old_node_too
-from hooks.rotation.health.verdict import RECENT, Terms, judge, startup_time
+from hooks.rotation.health.verdict import LONG_RUN, Terms, judge, startup_time
 from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
@@ -51,7 +51,7 @@ def _end_of_last_break(pod: Pod) -> datetime:
     """Return when a healthy Pod has last recovered. Pods that fail under load recover every night."""
     crash = pod.last_crash
     # Healthy apps also crash now and then, but not twice within an hour.
-    if crash is not None and crash.restarts > 1 and crash.ran < RECENT:
+    if crash is not None and crash.restarts > 1 and crash.ran < LONG_RUN:
         return pod.last_change or ALWAYS
     # A release replaces Pods all day, so an ordinary start is no break.
     return ALWAYS if startup_time(pod) is not None else pod.last_change or ALWAYS

@@ -13,14 +13,17 @@ from typing import Final
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
 from hooks.rotation.model.pods import STARTING_REASONS, Pod
 from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
-from hooks.rotation.policy.windows import DAY
 
 MAX_STARTUP: Final = timedelta(hours=3)
 """The longest start that is believed, from a Pod's past or from its probes."""
-RECENT: Final = timedelta(hours=1)
-"""How long a crash or the loss of a Pod counts. Healthy containers also crash now and then."""
+LONG_RUN: Final = timedelta(hours=1)
+"""A container that has run for this long was in no crash loop. Healthy ones also crash now and then."""
 LONGEST_BACKOFF: Final = timedelta(minutes=5)
 """The longest time for which the kubelet delays the restart of a crashed container."""
+_LONGEST_SUSPICION: Final = timedelta(days=1)
+"""The longest time after a restart for which another crash is expected. By then, every load has recurred."""
+_UNSTEADY_AFTER_A_CRASH: Final = timedelta(days=1)
+"""How long a repeated crash marks a Pod as unsteady. It covers a Pod that crashes under each day's load."""
 _FIRST_BACKOFF: Final = timedelta(seconds=10)
 _DOUBLINGS: Final = 5
 """How often the back-off doubles before it reaches its limit."""
@@ -141,14 +144,14 @@ def _sign_without_error(pod: Pod, now: datetime, terms: Terms) -> Sign:
 def _may_crash_again(pod: Pod, now: datetime, timeout: timedelta) -> bool:
     """Return whether a container has crashed, and has not yet run twice as long as before."""
     crash = pod.last_crash
-    if crash is None or crash.ran / max(crash.restarts, 1) > RECENT:
+    if crash is None or crash.ran / max(crash.restarts, 1) > LONG_RUN:
         return False
     if crash.restarted is None:
         return True
     # A single crash that has not repeated by now is over.
     if crash.restarts <= 1 and now - max(crash.restarted, pod.last_change or ALWAYS) >= timeout:
         return False
-    return now - crash.restarted < min(2 * crash.ran, DAY)
+    return now - crash.restarted < min(2 * crash.ran, _LONGEST_SUSPICION)
 
 
 def _time_until_unready(pod: Pod) -> timedelta:
@@ -216,7 +219,9 @@ def _is_own_fault(sign: Sign, terms: Terms) -> bool:
 # --- What a Pod shows about its past. ---
 
 
-def is_unsteady(pod: Pod, now: datetime, timeout: timedelta, recently: timedelta = DAY) -> bool:
+def is_unsteady(
+    pod: Pod, now: datetime, timeout: timedelta, recently: timedelta = _UNSTEADY_AFTER_A_CRASH
+) -> bool:
     """Return whether a Ready Pod has crashed again ``recently``, or has been unready within ``timeout``."""
     crash = pod.last_crash
     # A single crash needs no excuse, because it never counts. Nor does it explain a crash loop.
@@ -257,7 +262,7 @@ def failing_since(verdict: Verdict) -> datetime:
     """Return when a Pod that is not healthy began to fail. For a crash loop, that is an estimate."""
     pod = verdict.pod
     crash = pod.last_crash
-    if crash is None or crash.ran >= RECENT or verdict.sign is not Sign.CRASHING:
+    if crash is None or crash.ran >= LONG_RUN or verdict.sign is not Sign.CRASHING:
         return pod.last_change or verdict.since
     # Each restart changes the Ready condition, so only their number shows how long the loop has lasted.
     doublings = min(crash.restarts, _DOUBLINGS)

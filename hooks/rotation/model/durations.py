@@ -16,8 +16,6 @@ from typing import Final
 
 from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 
-HALF_A_DAY: Final = timedelta(hours=12)
-"""How long a failure belongs to the present night or day. What happens later is another matter."""
 ZERO: Final = timedelta(0)
 _MAX_TEXT_LENGTH: Final = 64
 _MAX_NANOSECONDS: Final = 2**63 - 1

@@ -234,7 +234,7 @@ class Reason(StrEnum):
         warns=True, intended=False, timed=False, harm=Harm.REFUSED,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="a PodDisruptionBudget allows no disruption of a Pod on the node",
-        advice="If Pods of the workload are not Ready, repair them. If all Pods are Ready, change the"
+        advice="If Pods of the workload are not Ready, fix them. If all Pods are Ready, change the"
             " PodDisruptionBudget or the number of replicas to allow one eviction."
             " If a database operator or another controller relaxes the PodDisruptionBudget when a drain"
             " starts, select that budget by its labels in safety.operatorManagedBudgets of the"
@@ -256,7 +256,7 @@ class Reason(StrEnum):
         warns=True, intended=False, timed=False, harm=Harm.EVICTABLE,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="the drain would evict Pods of a workload that already has too few Ready Pods",
-        advice="Repair the workload's Pods that are not Ready.",
+        advice="Fix the workload's Pods that are not Ready.",
         event_advice="Find out why the workload's other Pods are not Ready",
     )
     HEALTH_UNKNOWN = Traits(
@@ -509,7 +509,7 @@ class Reason(StrEnum):
     )
     HOST_LEAVING = stage(
         "HostLeaving", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
-        meaning="the successor is being removed or repaired, or this rotation no longer reserves it",
+        meaning="the successor is being removed or rebooted, or this rotation no longer reserves it",
     )
     HOST_UNSCHEDULABLE = stage(
         "HostUnschedulable", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,

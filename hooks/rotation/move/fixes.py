@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Container, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.soak import soak_end
-from hooks.rotation.health.verdict import RECENT, Terms, judge
+from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.blame import returns_against_the_revision
-from hooks.rotation.model.durations import HALF_A_DAY, add_clamped
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -23,6 +24,11 @@ from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.progress import read_members
 from hooks.rotation.policy.unrotatable import could_surge
+
+_TIME_BEFORE_AVOIDING: Final = timedelta(hours=12)
+"""How long after a return successors begin to come from another NodePool. That is the next window."""
+_TIME_TO_GO_BACK: Final = timedelta(hours=1)
+"""How long after a return a new Pod may still be the one that was sent back, and so shows no fix."""
 
 
 def without_fixed_workloads(
@@ -67,7 +73,7 @@ def can_be_avoided(own: Pool, entry: Return, now: datetime) -> bool:
     """
     if not entry.pool or entry.revision is None or entry.drifted:
         return False
-    return could_surge(own) and now - entry.at > HALF_A_DAY
+    return could_surge(own) and now - entry.at > _TIME_BEFORE_AVOIDING
 
 
 def rotation_of(entry: Return, old: Claim) -> VerificationRecord:
@@ -132,4 +138,4 @@ def _has_started_elsewhere(
         )
         return any(claim.node_name == pod.node_name for claim in alike)
     # The Pod that was sent back can land on any node that still has its image.
-    return pod.node_name != entry.node and pod.is_newer(add_clamped(entry.at, RECENT))
+    return pod.node_name != entry.node and pod.is_newer(add_clamped(entry.at, _TIME_TO_GO_BACK))

@@ -74,7 +74,7 @@ def eviction_guard(write: EvictPods, pool: Pool | None, claim: Claim | None) -> 
 
 def _interruption(write: EvictPods, pool: Pool) -> Reason | None:
     if write.move.has_turned_back:
-        # A return repairs what the move has broken, so no freeze, hold or abort interrupts it.
+        # A return undoes what the move has broken, so no freeze, hold or abort interrupts it.
         return (
             None if is_return_recorded(pool, write.claim, write.move) else Reason.DECISION_MISSING
         )

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Container, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
+from typing import Final
 
 from hooks import names
 from hooks.rotation.health.controllers import REVISION_HASH_LABEL, read_workloads
 from hooks.rotation.health.departures import Departure
 from hooks.rotation.health.recovery import startup_allowance
-from hooks.rotation.health.verdict import MAX_STARTUP, RECENT, is_unsteady, time_needed_to_start
+from hooks.rotation.health.verdict import MAX_STARTUP, is_unsteady, time_needed_to_start
 from hooks.rotation.health.versions import version_hash, workload_hash
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import MovingWorkload, Stake
@@ -21,6 +22,9 @@ from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.move.progress import is_counted, read_members
 from hooks.rotation.move.terms import slow_anywhere
 from hooks.rotation.state.workloads import workload_key
+
+_CRASHES_BEFORE_A_MOVE: Final = timedelta(hours=1)
+"""How recently a Pod must have crashed again on the old node, for a crash after its move to be excused."""
 
 
 def plan_workloads(
@@ -147,7 +151,7 @@ def _record_of(
         limit=0,
         grace=int(max(pod.grace for pod in pods).total_seconds()),
         stake=Stake.NO_WAY_BACK if is_slow_anywhere else _stake_of(reader, workload, pods[0]),
-        was_unsteady=any(is_unsteady(pod, now, patience, RECENT) for pod in pods),
+        was_unsteady=any(is_unsteady(pod, now, patience, _CRASHES_BEFORE_A_MOVE) for pod in pods),
         is_slow_anywhere=is_slow_anywhere,
     )
 

@@ -16,7 +16,7 @@ from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.policy.windows import DAY, WindowFigures
 
 _RECOMMENDED_RESERVE: Final = timedelta(weeks=4)
-"""A repair can take weeks if nothing is down, and the old node may be the last one that works."""
+"""A fix can take weeks if nothing is down, and the old node may be the last one that works."""
 _WINDOWS_IN_RESERVE: Final = 2
 _FIELD: Final = "spec.maxAge"
 

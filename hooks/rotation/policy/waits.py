@@ -1,7 +1,7 @@
 """Lists the waits that failed attempts and returns ask for.
 
 :meth:`hooks.rotation.policy.timetable.Timetable.next_attempt` combines them, and cuts them short for a node
-that is running out of time. :mod:`hooks.rotation.upkeep.returns` ends a wait whose evidence is gone.
+that is running out of time. :mod:`hooks.rotation.trust.returns` ends a wait whose evidence is gone.
 """
 
 from __future__ import annotations

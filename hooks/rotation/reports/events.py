@@ -28,7 +28,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
-from hooks.rotation.reports.ahead import why_early
+from hooks.rotation.policy.ahead import is_ahead, why_ahead
 from hooks.rotation.successor.node_fit import Host, capacity_failure
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
 from hooks.rotation.successor.pod_requests import reschedulable_pods
@@ -227,7 +227,7 @@ def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
     name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_timestamp(at))
     note = f"Started to rotate NodeClaim {claim.name} (Node {claim.node_name or 'unknown'})."
     return event_about(
-        view.pool, name, names.ROTATION_STARTED, note + why_early(view, at), view.now
+        view.pool, name, names.ROTATION_STARTED, note + _why_early(view, at), view.now
     )
 
 
@@ -243,7 +243,7 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
         note = (
             f"Deleted NodeClaim {lane.anchor} without waiting for a successor, because the "
             "policy's strategy is Recreate."
-        ) + why_early(view, view.now)
+        ) + _why_early(view, view.now)
         return event_about(pool, name, names.ROTATION_STARTED, note, view.now)
     # With any other strategy, the node was about to expire, so the Event is a warning.
     name = event_name(pool.uid, uid or "", Reason.FORCEFUL_FALLBACK)
@@ -429,3 +429,13 @@ def drain_stuck_event(rotation: Rotation, since: datetime, blockers: str) -> Emi
 
 def _timestamp_key(stamp: ParsedTime) -> str:
     return format_timestamp(stamp) if isinstance(stamp, datetime) else ""
+
+
+def _why_early(view: View, at: datetime) -> str:
+    """Return a sentence, after a space, if the rotation starts before the node is due. Else return ""."""
+    governed = view.governed
+    claim = view.claim
+    if governed is None or claim is None or not governed.policy.rotate_ahead:
+        return ""
+    early = is_ahead(governed.situation.timetable, claim, at)
+    return f" The node is not due yet, but {why_ahead(governed.policy)}." if early else ""

@@ -26,7 +26,7 @@ from hooks.rotation.policy.due import has_drift_loop
 from hooks.rotation.policy.feasibility import fatal_findings_of_policy, has_short_lead
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline, effective_max_age
-from hooks.rotation.policy.windows import DAY, next_opening, open_occurrence
+from hooks.rotation.policy.windows import next_opening, open_occurrence
 from hooks.rotation.reports.failed_workloads import find_troubles
 from hooks.rotation.reports.incident import is_halt_urgent
 from hooks.rotation.reports.present.report import present_of
@@ -39,6 +39,8 @@ from hooks.rotation.reports.verifications import (
 from hooks.rotation.selection.candidates import is_eligible
 from hooks.rotation.state.halt import halt_of
 
+_LONG_HOLD: Final = timedelta(days=1)
+"""A hold is reported as long after this time, even if no window has opened and closed meanwhile."""
 _FIRST_QUERY_DELAY: Final = timedelta(minutes=5)
 """How long after the opening of a window the hold queries may run for the first time."""
 
@@ -148,7 +150,7 @@ def _present_for_alerts(view: View, troubles: Sequence[Trouble]) -> Present | No
 
 def _is_long(hold: Hold, calendar: Calendar, now: datetime) -> bool:
     """Return whether the hold has lasted for a whole maintenance window, or for a day."""
-    if now - hold.since >= DAY:
+    if now - hold.since >= _LONG_HOLD:
         return True
     closed = calendar.last_closing(now)
     if closed <= hold.since:

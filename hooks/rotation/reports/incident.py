@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from datetime import timedelta
+from typing import Final
 
 from hooks.rotation.context import View
 from hooks.rotation.health.drift import failed_claims, is_corrected
-from hooks.rotation.health.verdict import RECENT, judge
+from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
@@ -19,6 +21,9 @@ from hooks.rotation.model.reader import ReadError, budgets_of
 from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.state.halt import halt_of
+
+_LONGEST_REPAIR_DRAIN: Final = timedelta(hours=1)
+"""A drain that takes longer than this does not count as a repair in progress, so a person is paged."""
 
 
 def current_halt(view: View) -> FailedRotations | None:
@@ -69,7 +74,7 @@ def is_being_repaired(view: View, pods: Sequence[Pod]) -> bool:
 def _outlasts_the_drain(view: View, claim: Claim, pod: Pod) -> bool:
     """Return whether a PodDisruptionBudget will keep the Pod on its draining node for over an hour."""
     grace = duration_or_none(claim.termination_grace_period)
-    if grace is not None and grace <= RECENT:
+    if grace is not None and grace <= _LONGEST_REPAIR_DRAIN:
         return False
     return is_refused(view, pod)
 
@@ -86,7 +91,7 @@ def _is_due_for_repair(view: View, claim: Claim) -> bool:
     # Otherwise each retry would resolve the page, and each failure would page again.
     if claim.failed_attempts or view.pool.returns.of_claim(claim.name):
         return False
-    if claim.deleting_since is not None and view.now - claim.deleting_since > RECENT:
+    if claim.deleting_since is not None and view.now - claim.deleting_since > _LONGEST_REPAIR_DRAIN:
         return False
     if view.pool.lane_of(claim.name).anchor == claim.name:
         return True

@@ -19,7 +19,7 @@ from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.policy.schedule import overdue_from
 from hooks.rotation.policy.timetable import last_start
 from hooks.rotation.policy.waits import backoff_end
-from hooks.rotation.selection.ahead import priority_of
+from hooks.rotation.selection.early_rotations import priority_of
 
 QueueKey: TypeAlias = tuple[Priority, datetime, datetime, OrderKey]
 

@@ -23,8 +23,8 @@ from hooks.rotation.model.shares import reserved_whole
 from hooks.rotation.policy.capacity import Priority
 from hooks.rotation.policy.schedule import multiply_duration
 from hooks.rotation.policy.timetable import last_start
-from hooks.rotation.selection.ahead import priority_of
 from hooks.rotation.selection.candidates import is_eligible
+from hooks.rotation.selection.early_rotations import priority_of
 
 MAX_QUEUE: Final = 50
 """The longest queue that is reordered. This limits the reads, and lanes fall idle mostly towards the end."""

@@ -30,7 +30,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.shares import behind
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
-from hooks.rotation.selection.ahead import waits_before_it_is_due, with_reserves
+from hooks.rotation.selection.early_rotations import waits_before_it_is_due, with_reserves
 from hooks.rotation.state.workloads import awaited_annotation_for, find_overlapping_reservation
 
 Ignore: TypeAlias = Callable[[Claim], bool]

@@ -23,8 +23,8 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import mode_for
-from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.candidates import rotation_queue
+from hooks.rotation.selection.early_rotations import without_opted_out_nodes
 from hooks.rotation.selection.loads import LoadReader
 from hooks.rotation.selection.order import unhurried_claims, widest_workloads_first
 from hooks.rotation.selection.search import Examined, Ignore, Search, Selection

@@ -34,7 +34,13 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.reason_traits import On
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.policy.due import has_drift_loop, mode_for, next_schedule_boundary
+from hooks.rotation.policy.ahead import Ahead
+from hooks.rotation.policy.due import (
+    has_drift_loop,
+    mode_for,
+    next_schedule_boundary,
+    rotates_for_drift,
+)
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
 from hooks.rotation.policy.schedule import deadline
@@ -51,11 +57,10 @@ from hooks.rotation.state.annotations import (
 )
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import WorkloadReservation, find_overlapping_reservation
-from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.shortages import record_shortages
+from hooks.rotation.trust.repair.review import changes_the_choice, current_repairs, store_repairs
 from hooks.rotation.upkeep.drift import begin_drift_probe
-from hooks.rotation.upkeep.repair.review import changes_the_choice, current_repairs, store_repairs
 
 _REPAIRS_FIRST: Final = "The rotation starts in a moment, unless a broken node has to go first"
 
@@ -140,13 +145,13 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
 
 def _record_circumstances(view: View, candidate: Candidate, selection: Selection) -> Changes:
     """Return the annotations that record what the rotation moves, why it starts, and what node it needs."""
-    early = starts_early(candidate, selection.ahead)
+    early = _starts_early(candidate, selection.ahead)
     for_drift = candidate.only_drifted and not early
     changes: Changes = {names.FOR_DRIFT: candidate.claim.name} if for_drift else {}
     # Repairs could loop just as well, and would do so by day.
     if for_drift or candidate.claim.name in view.pool.broken_nodes:
         changes |= begin_drift_probe(view, candidate.claim)
-    changes |= record_nodes_at_risk(selection.ahead) if early else {}
+    changes |= _record_nodes_at_risk(selection.ahead) if early else {}
     changes |= record_shortages(candidate)
     if candidate.to_verify is not None:
         changes[names.MOVING] = to_annotation(candidate.to_verify)
@@ -337,3 +342,17 @@ def _findings(view: View) -> tuple[Finding, ...]:
         for finding in found
         if finding.code != Code.NO_HEADROOM or not view.pool.active_lanes
     )
+
+
+def _starts_early(candidate: Candidate, ahead: Ahead) -> bool:
+    """Return whether the NodeClaim was selected because the plan ``ahead`` asks for an early rotation."""
+    claim = candidate.claim
+    situation = candidate.situation
+    for_drift = claim.drifted and rotates_for_drift(situation.policy, situation.pool)
+    is_reserve = claim.name in ahead.reserves and not for_drift
+    return is_reserve or ahead.is_due(claim.name, situation.now)
+
+
+def _record_nodes_at_risk(ahead: Ahead) -> Changes:
+    """Return the change to the ``ahead-until`` annotation, if the plan has found more nodes at risk."""
+    return {} if ahead.until is None else {names.AHEAD_UNTIL: format_timestamp(ahead.until)}

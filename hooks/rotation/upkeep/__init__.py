@@ -1,4 +1,5 @@
-"""The work for a whole NodePool, which a sync does after the steps of its rotations.
+"""The housekeeping for a whole NodePool, which a sync does after the steps of its rotations.
 
-That includes the verifications, the watch, the halt, the returns, the hold and the closed Nodes.
+That includes the hold, the closed Nodes and the checks of permissions. :mod:`hooks.rotation.trust` has the
+work that judges new nodes.
 """

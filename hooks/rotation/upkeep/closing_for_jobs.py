@@ -41,8 +41,8 @@ from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.windows import HORIZON, occurrences
-from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
+from hooks.rotation.selection.early_rotations import without_opted_out_nodes
 from hooks.rotation.selection.turns import Turns
 from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.successor.nodepool_limits import has_no_room_for

@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from hooks.history.model import NodeFacts, RotationRecord
-from hooks.protocol.suggestions import closest_names
+from hooks.protocol.manifests.suggestions import closest_names
 from noderotation.forecast.history.archive import Archive
 from noderotation.forecast.history.incidents import PoolIncident, incidents_of
 from noderotation.forecast.history.node_ages import NodeAge, known_nodes, node_ages

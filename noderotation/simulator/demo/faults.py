@@ -1,4 +1,4 @@
-"""Injects faults into the demo's cluster, announces each of them, and repairs them a little later.
+"""Injects faults into the demo's cluster, announces each of them, and ends them a little later.
 
 :mod:`.scenario` decides when each fault is injected.
 """

@@ -24,7 +24,7 @@ from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.reports.held_by import pool_held_by
 from hooks.rotation.reports.invalid_state import report_invalid_annotations
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.upkeep.returns import review_returns
+from hooks.rotation.trust.returns import review_returns
 from hooks.rotation.upkeep.urgent import review_urgent_request
 from tests.rotation.checks.test_start import HOUR, MORNING, NOW, OLD, POLICY, POOL, SHUT, Change
 from tests.rotation.health.objects import reader_of

@@ -102,7 +102,7 @@ def test_a_detached_pod_that_recovers_stays_if_its_replacement_fails() -> None:
 def test_the_verdict_reports_the_eviction_of_a_recovered_pod_whose_replacement_fails(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("hooks.rotation.upkeep.repair.detached._is_replaced", lambda *_: True)
+    monkeypatch.setattr("hooks.rotation.trust.repair.detached._is_replaced", lambda *_: True)
     run = play(_recovery_after_the_detach(helps_replacement=False))
     assert any("although it was not dead" in each for each in breaches(run, run))
 
@@ -140,7 +140,7 @@ def test_no_dead_pod_stays_detached_beyond_the_time_to_judge(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     # Other rules usually end the wait long before its real limit of four hours.
-    monkeypatch.setattr("hooks.rotation.upkeep.repair.detached.TIME_TO_JUDGE", 4 * MINUTE)
+    monkeypatch.setattr("hooks.rotation.trust.repair.detached.TIME_TO_JUDGE", 4 * MINUTE)
     images = (bad_image(DAWN), bad_image(PINNED, image="also-bad"))
     run = play(
         moving_cluster(*shops(1, pdb="IfHealthyBudget"), *images, until=PINNED + 10 * MINUTE)

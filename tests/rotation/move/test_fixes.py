@@ -10,7 +10,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Workload
 from hooks.rotation.move.fixes import without_fixed_workloads
-from hooks.rotation.upkeep.returns import _is_superseded
+from hooks.rotation.trust.returns import _is_superseded
 from tests.rotation.health.objects import MINUTE, NOW, pod, reader_of
 from tests.rotation.upkeep.views import view_of
 

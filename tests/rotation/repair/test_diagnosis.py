@@ -20,7 +20,7 @@ from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.urgent import Eviction, Repairs
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.state.workloads import workload_key
-from hooks.rotation.upkeep.repair.diagnosis import MAX_WORKLOADS, Diagnosis, Examiner, Trial
+from hooks.rotation.trust.repair.diagnosis import MAX_WORKLOADS, Diagnosis, Examiner, Trial
 from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, app, pod
 from tests.rotation.repair.objects import (
     BAD,

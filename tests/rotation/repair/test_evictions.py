@@ -19,8 +19,8 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.urgent import EVICTION_TIME, Eviction
 from hooks.rotation.model.writes import CloseNode, EvictDeadPod, ReopenNode
 from hooks.rotation.state.evictions import claims_to_close
+from hooks.rotation.trust.repair.review import MAX_EXAMINED, current_repairs, review_repairs
 from hooks.rotation.upkeep.closed_nodes import with_closed_nodes
-from hooks.rotation.upkeep.repair.review import MAX_EXAMINED, current_repairs, review_repairs
 from tests.rotation.health.objects import MINUTE, NOW, claim
 from tests.rotation.repair.objects import (
     CURRENT,

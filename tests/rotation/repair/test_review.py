@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 
@@ -13,7 +14,6 @@ from hooks.rotation.checks.may_move.hazards import find_hazards, job_hazards
 from hooks.rotation.checks.may_start.start import claim_blocker, pool_blocker
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Urgency
-from hooks.rotation.model.durations import HALF_A_DAY
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -31,13 +31,13 @@ from hooks.rotation.reports.failed_workloads import find_troubles
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import affected_workloads
 from hooks.rotation.selection.candidates import rotation_queue
-from hooks.rotation.upkeep.drift import review_drift_probe
-from hooks.rotation.upkeep.repair.review import (
+from hooks.rotation.trust.repair.review import (
     MAX_EXAMINED,
     current_repairs,
     review_repairs,
     store_repairs,
 )
+from hooks.rotation.upkeep.drift import review_drift_probe
 from tests.rotation.health.objects import MINUTE, NOW, pod
 from tests.rotation.repair import objects
 from tests.rotation.repair.objects import (
@@ -57,7 +57,7 @@ from tests.rotation.repair.objects import (
 from tests.support.lanes import with_lane
 
 NONE, ONLY_NEW = frozenset[str](), frozenset({"new"})
-URGENT = Repairs(NOW, NOW + HALF_A_DAY, ONLY_NEW, ONLY_NEW)
+URGENT = Repairs(NOW, NOW + timedelta(hours=12), ONLY_NEW, ONLY_NEW)
 WAITING = replace(URGENT, claims=NONE)
 OVER = replace(WAITING, broken=NONE)
 DEAD = (stopped("db-0"),)
@@ -120,7 +120,7 @@ def test_a_node_leaves_the_record_with_its_failure_or_its_drift() -> None:
 
 
 def test_the_record_ends_with_its_time_or_the_policy() -> None:
-    expired = replace(OVER, since=NOW - HALF_A_DAY, until=NOW)
+    expired = replace(OVER, since=NOW - timedelta(hours=12), until=NOW)
     assert written(view_of((), with_repair(expired))) is None
     assert written(view_of(pool=with_repair(URGENT), policy=None)) is None
 
@@ -146,7 +146,7 @@ def test_a_damaged_or_invented_record_is_replaced(
 
 
 def test_an_expired_request_is_renewed_only_for_a_node_that_still_qualifies() -> None:
-    expired = replace(URGENT, since=NOW - HALF_A_DAY, until=NOW)
+    expired = replace(URGENT, since=NOW - timedelta(hours=12), until=NOW)
     assert why_not(view_of(pool=with_repair(expired))) is Reason.OUTSIDE_WINDOW
     assert written(view_of(pool=with_repair(expired))) == URGENT
     assert written(view_of(MIXED, with_repair(expired), PLAIN)) == replace(expired, claims=NONE)

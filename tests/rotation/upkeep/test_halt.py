@@ -11,7 +11,7 @@ from hooks import names
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
-from hooks.rotation.upkeep.halt import review_halt
+from hooks.rotation.trust.halt import review_halt
 from tests.rotation.health.moved import moved
 from tests.rotation.health.objects import MINUTE, NOW, claim, reader_of
 from tests.rotation.upkeep.views import view_of

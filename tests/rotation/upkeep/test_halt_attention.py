@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hooks.rotation.context import View
 from hooks.rotation.model.records import FailedRotations
-from hooks.rotation.upkeep.halt_handover import call_attention
+from hooks.rotation.trust.halt_handover import call_attention
 from tests.forecast.dumps import NOW, Object, ours, policy, pool
 from tests.rotation.reports.test_present import ROTATION, machine
 from tests.rotation.test_ahead import observe

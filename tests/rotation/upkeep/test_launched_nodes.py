@@ -17,8 +17,8 @@ from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.model.urgent import Eviction
-from hooks.rotation.upkeep.verify.review import Review
-from hooks.rotation.upkeep.watch import WatchReview, review_watch
+from hooks.rotation.trust.verify.review import Review
+from hooks.rotation.trust.watch import WatchReview, review_watch
 from tests.rotation.health.moved import NO_REGISTRY, REJECTED
 from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, app, claim
 from tests.rotation.repair.objects import (

@@ -8,7 +8,7 @@ from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
-from hooks.rotation.upkeep.verify.table import review_verification
+from hooks.rotation.trust.verify.table import review_verification
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
 from tests.rotation.upkeep.views import view_of
 

@@ -15,8 +15,8 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, VerificationRecord, Watch, Workload
-from hooks.rotation.upkeep.verify.review import Review, Setback
-from hooks.rotation.upkeep.watch import WatchReview, review_watch
+from hooks.rotation.trust.verify.review import Review, Setback
+from hooks.rotation.trust.watch import WatchReview, review_watch
 from tests.rotation.health.moved import GOOD, NEW, STARTED, crashed, moved, rotation, stuck
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
 from tests.rotation.upkeep.views import view_of

@@ -78,7 +78,7 @@ BROKEN_PROMISES = (
                 "None",
             ),
             Substitution(
-                "hooks/rotation/upkeep/verify/context.py", "in self.record.workloads:", "in ():"
+                "hooks/rotation/trust/verify/context.py", "in self.record.workloads:", "in ():"
             ),
         ),
     ),

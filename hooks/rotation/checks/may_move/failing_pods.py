@@ -1,6 +1,6 @@
 """Decides whether the Pods that earlier rotations moved allow another node to be drained.
 
-:mod:`hooks.rotation.health.moved_pods` finds the Pods that fail, and :mod:`hooks.rotation.upkeep.watch` halts
+:mod:`hooks.rotation.health.moved_pods` finds the Pods that fail, and :mod:`hooks.rotation.trust.watch` halts
 the NodePool.
 """
 
@@ -8,16 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.rotation.checks.may_move.hazards import health_unknown
 from hooks.rotation.health.moved_pods import FailingPod, find_failures
 from hooks.rotation.health.recovery import quote_pod
 from hooks.rotation.health.revisions import claim_of_node
-from hooks.rotation.health.verdict import RECENT, time_to_fail
+from hooks.rotation.health.verdict import time_to_fail
 from hooks.rotation.model.blame import Witness, against_the_revision, blame, witnesses_of
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.durations import HALF_A_DAY, add_clamped, format_timestamp
+from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
@@ -26,6 +27,15 @@ from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.workloads import workload_key
+
+_WAIT_FOR_THE_HALT: Final = timedelta(hours=12)
+"""The end that is shown for a block whose evidence is about to halt the NodePool. It outlasts a window."""
+_STOP_AFTER_SEVERAL_FAILURES: Final = timedelta(hours=12)
+"""How long several failing workloads stop even an expiring node's drain. The next window may try again."""
+_TIME_TO_LOOK_AGAIN: Final = timedelta(hours=1)
+"""The end that is shown for a block that lasts as long as Pods fail. Each sync decides again."""
+_LONGEST_WAIT_FOR_A_FAILURE: Final = timedelta(hours=1)
+"""The longest wait between two rotations for a second workload to fail. A window must still get work done."""
 
 
 def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) -> list[FailingPod]:
@@ -58,7 +68,7 @@ def blocker_of_any_drain(
     except ReadError as error:
         return StartBlocker(Reason.HEALTH_UNKNOWN, detail=describe_read_error(error))
     if evidence := evidence_for_a_halt(failures, pool, policy.safety, now):
-        until = add_clamped(now, HALF_A_DAY)
+        until = add_clamped(now, _WAIT_FOR_THE_HALT)
         return _blocker(evidence[0], until, "The new nodes appear to be faulty")
     for failure in failures:
         if now < failure.verdict.deadline:
@@ -66,9 +76,13 @@ def blocker_of_any_drain(
             consequence = f"No node is drained until the Pod has recovered, or until {time}"
             return _blocker(failure, failure.verdict.deadline, consequence)
     # For the rest of the window, several failing workloads stop all drains, even that of an expiring node.
-    recent = [each for each in failures if now - each.rotation.started < HALF_A_DAY]
+    recent = [
+        each for each in failures if now - each.rotation.started < _STOP_AFTER_SEVERAL_FAILURES
+    ]
     if _concern_the_nodepool(recent):
-        until = add_clamped(min(each.rotation.started for each in recent), HALF_A_DAY)
+        until = add_clamped(
+            min(each.rotation.started for each in recent), _STOP_AFTER_SEVERAL_FAILURES
+        )
         return _several_fail(recent, until)
     return None
 
@@ -86,8 +100,7 @@ def blocker_while_there_is_time(
 
     ``failures`` have passed :func:`blocker_of_any_drain`. ``running`` are the other lanes' rotations.
     """
-    # These reasons have no end of their own.
-    again = add_clamped(now, RECENT)
+    again = add_clamped(now, _TIME_TO_LOOK_AGAIN)
     # A registry can be down for days. But two workloads can also just be broken, and stay so for ever.
     if _concern_the_nodepool(failures) and pool.is_under_suspicion:
         return _several_fail(failures, again)
@@ -100,7 +113,7 @@ def blocker_while_there_is_time(
         return _blocker(counted[0], again, consequence)
     longest = max(time_to_fail(each.pod) for each in counted)
     ends = (each.finished for each in pool.watch.rotations)
-    until = add_clamped(max(ends, default=now), min(2 * longest, RECENT))
+    until = add_clamped(max(ends, default=now), min(2 * longest, _LONGEST_WAIT_FOR_A_FAILURE))
     return _blocker(counted[0], until, consequence) if now < until else None
 
 

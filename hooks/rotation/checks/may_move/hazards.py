@@ -409,7 +409,7 @@ def _ordering_hazards(reader: Reader, pod: Pod) -> list[Hazard]:
         " podManagementPolicy: OrderedReady"
     )
     # However long the earlier Pod has been broken, the drain would cost a second member for just as long.
-    outlook = Outlook(NEVER, f"the Pod would stay down until Pod {awaited} is repaired")
+    outlook = Outlook(NEVER, f"the Pod would stay down until Pod {awaited} is fixed")
     return [replace(_hazard(Reason.WORKLOAD_DEGRADED, pod, why, outlook), ends_a_pod=True)]
 
 
@@ -449,13 +449,13 @@ def _degradation_hazards(
         if other.key in counted or any(belongs_to(other, each) for each in workloads)
     ]
     evicted = sum(other.ready for other in here)
-    # A Pod that is not Ready never blocks its own node, because the rotation may be what repairs the Pod.
-    repairable = len(here) - evicted
+    # A Pod that is not Ready never blocks its own node, because the rotation may be what fixes the Pod.
+    fixable = len(here) - evicted
     # The same is true of a Pod that is stuck in Terminating, which goes only with its node.
     for other in reader.pods_on(pod.node_name):
         if other.is_stuck_terminating(now) and any(belongs_to(other, each) for each in workloads):
-            repairable += 1
-    degraded = wanted - ready > repairable
+            fixable += 1
+    degraded = wanted - ready > fixable
     if degraded and wanted - ready + evicted - surplus > max(
         Fraction(1), wanted * _TOLERATED_SHARE
     ):

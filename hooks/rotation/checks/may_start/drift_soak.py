@@ -24,6 +24,8 @@ from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.policy.schedule import drift_deadline
 from hooks.rotation.policy.windows import open_occurrence
 
+LOAD_CYCLE: Final = timedelta(days=1)
+"""How long a revision counts as untested, whatever the policy's soak. By then it has met a day's load."""
 SoakStarts: TypeAlias = Mapping[str, datetime]
 """Since when the Pods of each named NodeClaim have been healthy. Any other node counts from its creation."""
 

@@ -14,7 +14,7 @@ from hooks.rotation.policy.timetable import last_start
 
 
 def move_is_permitted(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
-    """Return a blocker if noderotation may not move Pods, and the node can still wait for a repair."""
+    """Return a blocker if noderotation may not move Pods, and the node can still wait for a fix."""
     problem = situation.pool.move_problem
     if not situation.policy.move_first or not problem:
         return None

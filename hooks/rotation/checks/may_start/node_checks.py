@@ -106,7 +106,7 @@ def node_is_ready(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if Karpenter is disrupting the Node or the Node is not Ready, else None."""
     if any(taint.key == names.DISRUPTED_TAINT for taint in candidate.node.taints):
         return _SKIP[SkipReason.DISRUPTED]
-    usable = candidate.node.ready and not candidate.node.is_under_repair(candidate.claim)
+    usable = candidate.node.ready and not candidate.node.is_marked_unhealthy(candidate.claim)
     return None if usable else _SKIP[SkipReason.NOT_READY]
 
 

@@ -88,7 +88,7 @@ def halt_spares_node(situation: PoolSituation, claim: Claim) -> StartBlocker | N
     if claim.name in pool.broken_nodes:
         return None
     request = pool.request_for(claim.name, situation.now)
-    # If one of the request's own rotations has failed, the pinned image is no repair.
+    # If one of the request's own rotations has failed, the pinned image is no fix.
     is_rollback = request is not None and halt.move.claim not in request.claims
     if is_rollback and may_replace_during_halt(halt, claim):
         return None

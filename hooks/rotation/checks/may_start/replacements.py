@@ -1,6 +1,6 @@
 """Keeps a node from being deleted without a successor while earlier replacements are still missing.
 
-These checks cover the nodes, and Pods that have no node. :mod:`hooks.rotation.upkeep.verify` waits until the
+These checks cover the nodes, and Pods that have no node. :mod:`hooks.rotation.trust.verify` waits until the
 moved Pods are Ready, after rotations of every kind.
 """
 

@@ -7,7 +7,8 @@ only one, and nothing is read.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
@@ -22,7 +23,6 @@ from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.selectors import format_selector, matches
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.unrotatable import is_retired
-from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.successor.affinity import PLATFORM_LABELS
 from hooks.rotation.successor.merged_pools import merge_pools
@@ -32,6 +32,8 @@ from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.requirements import conflicting_requirement
 from hooks.rotation.successor.template_checks import find_template_problem
 
+_SHORTAGE_LASTS: Final = timedelta(hours=12)
+"""How long after a failed attempt the selected NodePools are taken to lack capacity. It covers the window."""
 Policies = tuple[Policy | InvalidPolicy, ...]
 
 
@@ -126,7 +128,10 @@ def _suitable_pools(
     # Nodes must not expire because the selected NodePools have no capacity.
     is_needed = (
         claim.failed_attempts > 0
-        or (isinstance(own.last_failure_at, datetime) and obs.now - own.last_failure_at < DAY / 2)
+        or (
+            isinstance(own.last_failure_at, datetime)
+            and obs.now - own.last_failure_at < _SHORTAGE_LASTS
+        )
         or all(has_no_room_for(pool, node) for pool in chosen)
     )
     if is_needed or matches(policy.successor_pools, own.labels):
@@ -148,7 +153,7 @@ def _is_in_doubt(other: Pool, own: Pool) -> bool:
 
 
 def _is_turn_of_own_pool(own: Pool, claim: Claim) -> bool:
-    # Only a node of the halted NodePool can show that the fault is repaired.
+    # Only a node of the halted NodePool can show that the fault is fixed.
     if own.failures is not None and claim.name in own.broken_nodes:
         return True
     # Karpenter would make the same choice again, even if that NodePool's nodes never become usable.

@@ -57,8 +57,8 @@ def is_being_removed(host: Node, claim: Claim | None) -> bool:
 
 
 def is_out_of_service(host: Node, claim: Claim | None) -> bool:
-    """Return whether the Node is being removed or repaired, and so cannot keep the Pods that it gets."""
-    return is_being_removed(host, claim) or host.is_under_repair(claim)
+    """Return whether the Node is being removed or rebooted, and so cannot keep the Pods that it gets."""
+    return is_being_removed(host, claim) or host.is_marked_unhealthy(claim)
 
 
 def surge_ready(

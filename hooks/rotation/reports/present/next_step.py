@@ -220,14 +220,14 @@ def _end_of_halt(
     if Condition.UNKNOWN in conditions:
         text = "Check whether the failed workloads run again:"
         return NextStep(Action.INVESTIGATE, text, "kubectl get pods -A -o wide")
-    repair = ""
+    correction = ""
     if is_corrected:
-        repair = "The image or template has been changed, and no faulty node is left. "
+        correction = "The image or template has been changed, and no faulty node is left. "
     if conditions <= {Condition.GONE}:
-        text = f"{repair}No failed workload is left that could show a recovery. End the halt:"
+        text = f"{correction}No failed workload is left that could show a recovery. End the halt:"
         return NextStep(Action.RESUME, text, f"noderotation resume {view.pool.name}")
     awaited = "a new node has stayed Ready" if halt.node_failed else "the workloads stay healthy"
-    return _wait(view, f"{repair}The halt ends by itself when {awaited}.")
+    return _wait(view, f"{correction}The halt ends by itself when {awaited}.")
 
 
 # --- A return. ---

@@ -87,7 +87,7 @@ def _hold(pool: str, hold: Hold) -> Obstacle:
     remove = f"Remove the query {hold.name!r} from safety.holdWhile until they are gone."
     override = NextStep(Action.UNBLOCK, f"{_BLOCKS_REPAIR} {remove}")
     if hold.error:
-        text = "Repair the query, or noderotation's access to Prometheus. To test both:"
+        text = "Fix the query, or noderotation's access to Prometheus. To test both:"
         step = NextStep(Action.UNBLOCK, text, f"noderotation doctor {pool}")
         return Obstacle(hold.message, step, override)
     text = (

@@ -7,7 +7,7 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.checks.may_start.drift_soak import soak_of
+from hooks.rotation.checks.may_start.drift_soak import LOAD_CYCLE, soak_of
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import Health, read_health, workloads_of_pods
 from hooks.rotation.health.evidence import new_claims
@@ -21,10 +21,11 @@ from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.move.terms import seconds
-from hooks.rotation.policy.windows import DAY
 from hooks.rotation.reports.failed_workloads import failures_of_repairs
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
+_PENDING_BEFORE_FAILURE: Final = timedelta(days=1)
+"""A Pod that was Pending for longer before the new nodes failed to join has another problem."""
 _MAX_NODES: Final = 10
 _MAX_UNSCHEDULED: Final = 100
 
@@ -65,8 +66,9 @@ def _waiting_for_a_node(view: View) -> list[Workload]:
     if failures is not None and failures.has_unjoined_nodes:
         with suppress(ReadError):
             pods = view.failures_reader.unscheduled_pods(None, Selector(), _MAX_UNSCHEDULED)
-            # A Pod that was Pending long before the failure has another problem.
-            recent = (pod for pod in pods if pod.is_newer(failures.move.started - DAY))
+            recent = (
+                pod for pod in pods if pod.is_newer(failures.move.started - _PENDING_BEFORE_FAILURE)
+            )
             return list(workloads_of_pods(reschedulable_pods(recent)))
     return []
 
@@ -101,7 +103,7 @@ def untested_nodes(view: View) -> list[str]:
     """Return the Nodes of a revision that is less than a day old, including those of a scale-up."""
     if not any(claim.drifted for claim in view.obs.claims):
         return []
-    return [claim.node_name for claim in soak_of(view.obs, DAY).nodes]
+    return [claim.node_name for claim in soak_of(view.obs, LOAD_CYCLE).nodes]
 
 
 def read_states(view: View, workloads: Sequence[Workload], most: int) -> tuple[WorkloadState, ...]:

@@ -85,7 +85,7 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         PDB_EXHAUSTED: (
             Meaning("a PodDisruptionBudget allows no eviction now, which blocks a drain"),
-            "Repair the workload's Pods that are not Ready before the node is drained.",
+            "Fix the workload's Pods that are not Ready before the node is drained.",
         ),
         PDB_CLOSES: (
             Meaning(

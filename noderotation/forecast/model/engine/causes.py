@@ -66,7 +66,7 @@ EXPLANATIONS: Final = MappingProxyType(
             "Set rotateDrifted: true in the RotationPolicy.",
         ),
         NO_NODE_POOL: ("the NodeClaim belongs to no NodePool", "Delete the NodeClaim yourself."),
-        NOT_READY: ("the Node is not Ready", "Repair the node, or delete its NodeClaim."),
+        NOT_READY: ("the Node is not Ready", "Fix the node, or delete its NodeClaim."),
         OVERDUE: (
             "the node's expiry time had already passed at the start of the plan",
             (
@@ -124,7 +124,7 @@ def meaning(code: str) -> str:
 def advice(code: str) -> str:
     """Return advice for the user when rotations are delayed or blocked for the reason ``code``.
 
-    For example, the advice for ``NodeNotReady`` is "Repair the node, or delete its NodeClaim."
+    For example, the advice for ``NodeNotReady`` is "Fix the node, or delete its NodeClaim."
     """
     return (
         EXPLANATIONS[code][1] if code in EXPLANATIONS else "Run `noderotation status` for details."

@@ -59,6 +59,6 @@ def first_unfrozen(pools: Iterable[Pool], now: datetime) -> datetime | None:
 
 
 def returns_at(pool: Pool, now: datetime) -> Returns:
-    """Return the NodePool's returns as :mod:`hooks.rotation.upkeep.returns` will have them at ``now``."""
+    """Return the NodePool's returns as :mod:`hooks.rotation.trust.returns` will have them at ``now``."""
     moves = (superseded(e) if can_be_avoided(pool, e, now) else e for e in pool.returns.moves)
     return Returns(tuple(moves))

@@ -16,7 +16,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, is_ahead
 from hooks.rotation.policy.timetable import Timetable
-from noderotation.forecast.model.engine.ahead import AheadPredictor
 from noderotation.forecast.model.engine.attempts import AttemptPredictor
 from noderotation.forecast.model.engine.closing import ClosingPredictor
 from noderotation.forecast.model.engine.cluster import (
@@ -26,6 +25,7 @@ from noderotation.forecast.model.engine.cluster import (
 )
 from noderotation.forecast.model.engine.delays import Delays
 from noderotation.forecast.model.engine.drift import KarpenterDrift
+from noderotation.forecast.model.engine.early_due_times import AheadPredictor
 from noderotation.forecast.model.engine.event_queue import EventQueue
 from noderotation.forecast.model.engine.hazards import HazardPredictor
 from noderotation.forecast.model.engine.other_pools import returns_at

@@ -3,7 +3,7 @@
 The forecast assumes that every verification succeeds. The Pods of a simulated rotation are Ready when its
 drain ends. Workloads that have not recovered in the snapshot take all of ``recoveryTimeout``, unless
 their Pods only wait for a new node that is still starting. Pods that keep failing after an earlier rotation
-are assumed to be repaired within half a day.
+are assumed to be fixed within half a day.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 
 _RECHECK_INTERVAL: Final = timedelta(hours=1)
-_TIME_TO_REPAIR: Final = timedelta(hours=12)
+_TIME_TO_FIX: Final = timedelta(hours=12)
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,7 +157,7 @@ class CanaryPredictor:
         self._has_failed = obs.pool.is_under_suspicion
         self._moved_pods_blocker = evidence.moved_pods_blocker
         self._failures = [each for each in evidence.failures if each.verdict.deadline <= obs.now]
-        self._repaired_at = obs.now + _TIME_TO_REPAIR
+        self._fixed_at = obs.now + _TIME_TO_FIX
         for verification in evidence.pending:
             if verification.record.canary:
                 self._prove(verification.until)
@@ -170,8 +170,8 @@ class CanaryPredictor:
         return blocker
 
     def failing_moved_pods(self, now: datetime) -> list[FailingPod]:
-        """Return the moved Pods that have kept failing in the snapshot, until they are taken as repaired."""
-        return self._failures if now < self._repaired_at else []
+        """Return the moved Pods that have kept failing in the snapshot, until they are taken as fixed."""
+        return self._failures if now < self._fixed_at else []
 
     def is_canary(self, node: SimulatedNode, now: datetime) -> bool:
         """Return whether a rotation of ``node`` that starts at ``now`` must run alone."""

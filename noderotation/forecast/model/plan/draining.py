@@ -23,7 +23,7 @@ from noderotation.forecast.wording import roughly
 _LONG_DRAIN: Final = timedelta(hours=1)
 """A healthy drain also waits for PodDisruptionBudgets, but rarely for this long."""
 UNBLOCK_ADVICE: Final = (
-    "Let the Pods be evicted: repair or add replicas, relax the PDB, or remove do-not-disrupt."
+    "Let the Pods be evicted: fix or add replicas, relax the PDB, or remove do-not-disrupt."
 )
 
 

@@ -29,9 +29,9 @@ class PoolWait:
 
     points_to: Cause
     until: datetime | None
-    """When the wait of this window ends, or None if only the wait for a repair is left."""
+    """When the wait of this window ends, or None if only the wait for a fix is left."""
     blamed: Return | None
-    """The return whose revision the nodes avoid until it is repaired, or until their last windows."""
+    """The return whose revision the nodes avoid until it is fixed, or until their last windows."""
 
     @property
     def description(self) -> str:

@@ -124,7 +124,7 @@ class _Editor:
         if strict := [f"{b.namespace}/{b.name}" for b in closed if b.never_allows]:
             yield f"Change {all_named('PodDisruptionBudget', strict)} to allow one eviction."
         if used_up := [f"{b.namespace}/{b.name}" for b in closed if not b.never_allows]:
-            yield f"Repair the Pods of {all_named('PodDisruptionBudget', used_up)} that are not Ready."
+            yield f"Fix the Pods of {all_named('PodDisruptionBudget', used_up)} that are not Ready."
 
     def unprotect_pods(self) -> Iterator[str]:
         """Remove do-not-disrupt from the Pods that do not finish by themselves."""

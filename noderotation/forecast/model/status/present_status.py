@@ -192,7 +192,7 @@ def _remedy(claim: Claim, cause: Cause) -> NextStep:
     advice = causes.advice_for(cause, claim.pool).replace("node NAME", f"node {claim.node_name}")
     if cause.code == Reason.DISRUPTION_NOT_ALLOWED:
         advice = (
-            "Ask the team of the PodDisruptionBudget to allow one eviction: repair"
+            "Ask the team of the PodDisruptionBudget to allow one eviction: fix"
             " unready Pods, add a replica, or relax the budget."
         )
         if first_pod := cause.detail.partition("; ")[0]:

@@ -21,8 +21,8 @@ from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.policy.schedule import drift_deadline
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of, name_workloads
-from hooks.rotation.upkeep.halt import is_still_broken
-from hooks.rotation.upkeep.repair.review import explain_broken_nodes
+from hooks.rotation.trust.halt import is_still_broken
+from hooks.rotation.trust.repair.review import explain_broken_nodes
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.protected_pods import advice_on_protection

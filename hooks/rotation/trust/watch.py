@@ -3,7 +3,7 @@
 The NodePool's ``watched`` annotation names a few earlier rotations with their new Nodes and the versions of
 their workloads. :mod:`hooks.rotation.checks.may_move.failing_pods` examines those Pods before each start and
 delete. During ``drift.soak``, an idle NodePool examines them too, because the load comes between the windows.
-:mod:`hooks.rotation.upkeep.launched_nodes` adds what fails on the nodes that no rotation has launched.
+:mod:`hooks.rotation.trust.launched_nodes` adds what fails on the nodes that no rotation has launched.
 """
 
 from __future__ import annotations
@@ -21,7 +21,12 @@ from hooks.rotation.checks.may_move.failing_pods import (
     evidence_for_a_halt,
     failures_under,
 )
-from hooks.rotation.checks.may_start.drift_soak import SoakStarts, read_soak_starts, soak_of
+from hooks.rotation.checks.may_start.drift_soak import (
+    LOAD_CYCLE,
+    SoakStarts,
+    read_soak_starts,
+    soak_of,
+)
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health, ready_pods_to_move, workload_of
 from hooks.rotation.health.evidence import new_claims, successor_claim
@@ -45,11 +50,10 @@ from hooks.rotation.model.records import (
     Workload,
 )
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.policy.windows import DAY
 from hooks.rotation.reports.events import event_about, event_name, with_period
-from hooks.rotation.upkeep.halt import first_deadline
-from hooks.rotation.upkeep.launched_nodes import failures_on_launched_nodes, halt_for_unjoined_nodes
-from hooks.rotation.upkeep.verify.review import Review
+from hooks.rotation.trust.halt import first_deadline
+from hooks.rotation.trust.launched_nodes import failures_on_launched_nodes, halt_for_unjoined_nodes
+from hooks.rotation.trust.verify.review import Review
 
 _MAX_AGE: Final = timedelta(days=8)
 """How long a rotation is watched at most. That reaches the next window of a weekly schedule."""
@@ -138,7 +142,7 @@ def _halt_over(
 
 def _young_nodes(view: View) -> frozenset[str]:
     """Return the Nodes whose revision has not yet met a day's load, whatever the policy's soak."""
-    return frozenset(claim.node_name for claim in soak_of(view.obs, DAY).nodes)
+    return frozenset(claim.node_name for claim in soak_of(view.obs, LOAD_CYCLE).nodes)
 
 
 def _soaking_nodes(view: View, policy: Policy) -> frozenset[str]:

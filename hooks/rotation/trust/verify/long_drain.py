@@ -17,12 +17,12 @@ from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
-from hooks.rotation.upkeep.verify.actions import continue_without
-from hooks.rotation.upkeep.verify.judge import (
+from hooks.rotation.trust.verify.actions import continue_without
+from hooks.rotation.trust.verify.judge import (
     has_pod_with_time_left,
     judge_overdue,
 )
-from hooks.rotation.upkeep.verify.review import Review
+from hooks.rotation.trust.verify.review import Review
 
 
 def review_long_drain(view: View, safety: Safety, lane: Lane) -> Review:

@@ -16,10 +16,10 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from hooks.protocol import suggestions
 from hooks.protocol.karpenter import defaults_of, parse_nodepool
 from hooks.protocol.karpenter_shapes import PoolShape
-from hooks.protocol.manifest_errors import (
+from hooks.protocol.manifests import suggestions
+from hooks.protocol.manifests.errors import (
     Location,
     field_finding,
     invalid_value_message,
@@ -27,8 +27,8 @@ from hooks.protocol.manifest_errors import (
     name_findings,
     validation_findings,
 )
+from hooks.protocol.manifests.unknown_fields import Fields, misplaced_field_advice
 from hooks.protocol.policy_formats import LABEL_VALUE_MESSAGE
-from hooks.protocol.unknown_fields import Fields, misplaced_field_advice
 from hooks.protocol.validation import adapter_for, format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.nodepool import Pool

@@ -18,7 +18,7 @@ from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.urgent import Eviction
 from hooks.rotation.model.verdicts import Verdict
 from hooks.rotation.state.evictions import is_evicting
-from hooks.rotation.upkeep.repair.diagnosis import Examiner
+from hooks.rotation.trust.repair.diagnosis import Examiner
 
 _MAX_JUDGED: Final = 10
 """How many evictions one sync judges."""

@@ -1,6 +1,6 @@
 """Keeps a NodePool halted until there is evidence that its new nodes work.
 
-A changed image or template is no such evidence. It only lets :mod:`hooks.rotation.upkeep.repair` heal the
+A changed image or template is no such evidence. It only lets :mod:`hooks.rotation.trust.repair` heal the
 Pods on the failed nodes.
 """
 
@@ -24,7 +24,6 @@ from hooks.rotation.health.recovery import (
 )
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.health.soak import soak_end
-from hooks.rotation.health.verdict import RECENT
 from hooks.rotation.model.decision import POLL_DELAY, LogLine, Upkeep
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
@@ -34,9 +33,11 @@ from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.upkeep.faulty_nodes import find_faulty_nodes
-from hooks.rotation.upkeep.halt_handover import call_attention, copy_in, own_share
+from hooks.rotation.trust.faulty_nodes import find_faulty_nodes
+from hooks.rotation.trust.halt_handover import call_attention, copy_in, own_share
 
+_LONGEST_TIME_TO_FAIL: Final = timedelta(hours=1)
+"""The longest run before a failure that the soak after a fix allows for. Otherwise a halt could last days."""
 _MAX_NODES_TO_READ: Final = 5
 _TIME_BETWEEN_TESTS: Final = timedelta(hours=12)
 """How long a halt over nodes that have never joined lasts at least, so that each window tests them once."""
@@ -151,7 +152,7 @@ def _may_launch_again(view: View, policy: Policy, failures: FailedRotations) -> 
 def _may_fail_again(
     view: View, policy: Policy, failures: FailedRotations, workload: Workload
 ) -> bool:
-    """Return whether a moved Pod is Ready, but has not soaked for long enough to show a repair."""
+    """Return whether a moved Pod is Ready, but has not soaked for long enough to show a fix."""
     record = failures.move
     verdicts = judge_moved_pods(view.reader, record, policy.safety, workload, view.now)
     ready = [each for each in verdicts if each.pod.ready and not workload.finite]
@@ -160,7 +161,8 @@ def _may_fail_again(
         # The Pods that a rollback has moved on need not prove the old revision.
         ready = [each for each in ready if each.pod.node_name in new]
     # A Pod that a user has deleted is replaced by one that has never crashed.
-    soak = 2 * timedelta(seconds=min(max(failures.time_to_fail, 0), RECENT.total_seconds()))
+    seconds_to_fail = min(max(failures.time_to_fail, 0), _LONGEST_TIME_TO_FAIL.total_seconds())
+    soak = 2 * timedelta(seconds=seconds_to_fail)
     if record.relapsed or any(each.pod.restarts for each in ready):
         soak = max(soak, policy.safety.canary_soak)
     if view.now < soak_end(ready, soak):

@@ -1,7 +1,7 @@
 """Conversion of validation errors in user-written manifests to messages that help the user fix them.
 
 Each problem is reported as a :class:`Finding`. Its message gives the field, the invalid value and, if
-possible, a correction from :mod:`hooks.protocol.suggestions`. Hook requests are machine-generated, so
+possible, a correction from :mod:`.suggestions`. Hook requests are machine-generated, so
 :mod:`hooks.protocol.validation` handles their errors instead.
 """
 
@@ -15,9 +15,9 @@ from typing import Any, Final
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
-from hooks.protocol import suggestions
+from hooks.protocol.manifests import suggestions
+from hooks.protocol.manifests.unknown_fields import Fields, unknown_field_message
 from hooks.protocol.policy_formats import LABEL_VALUE, LABEL_VALUE_MESSAGE
-from hooks.protocol.unknown_fields import Fields, unknown_field_message
 from hooks.protocol.validation import format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal
 

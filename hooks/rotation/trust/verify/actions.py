@@ -21,9 +21,9 @@ from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.reports.events import with_period
 from hooks.rotation.reports.safety_events import verification_event
 from hooks.rotation.state.records import blocks_lane, to_annotation
-from hooks.rotation.upkeep.verify.context import Verification
-from hooks.rotation.upkeep.verify.last_verified import begin_watching
-from hooks.rotation.upkeep.verify.review import Review, Setback
+from hooks.rotation.trust.verify.context import Verification
+from hooks.rotation.trust.verify.last_verified import begin_watching
+from hooks.rotation.trust.verify.review import Review, Setback
 
 _SHORT_OUTAGE: Final = POLL_DELAY * 6
 """How long after a rotation a failed read needs no Event."""

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from datetime import timedelta
 from typing import Final
 
 from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.health.drift import next_node_differs
 from hooks.rotation.model.decision import Upkeep
-from hooks.rotation.model.durations import HALF_A_DAY
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import ReadError
@@ -34,6 +34,8 @@ from hooks.rotation.reports.failed_workloads import read_outages
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.records import to_annotation
 
+_CLOSED_FOR_SURROUNDINGS: Final = timedelta(hours=12)
+"""How long a successor stays closed if its Pods lacked a registry or the like, which is usually back soon."""
 _MAX_RETURNS: Final = 50
 _MAX_WORKLOADS: Final = 50
 
@@ -42,7 +44,7 @@ def review_returns(view: View) -> Upkeep:
     """Return the changes that record new returns, forget obsolete ones, and protect their Nodes."""
     policy = view.governance.policy
     stored = view.pool.returns
-    # A typing error during the repair must neither end the alert nor expose the old node to consolidation.
+    # A typing error during the fix must neither end the alert nor expose the old node to consolidation.
     is_faulty = view.governance.kind in {GovernanceKind.INVALID, GovernanceKind.CONFLICT}
     returns = {}
     slow: tuple[tuple[str, str], ...] = ()
@@ -168,9 +170,9 @@ def _updated(view: View, entry: Return) -> Return:
     claims = [claim for claim in obs.claims if not claim.deleting]
     if not any(claim.node_name == entry.settled_on for claim in claims):
         entry = replace(entry, settled_on="")
-    # By the next night, a registry is usually back. Until then, consolidation must not fill the node.
+    # Until then, consolidation must not fill the node.
     causes = {each.points_to for each in entry.failures}
-    if causes == {Cause.SURROUNDINGS} and view.now - entry.at > HALF_A_DAY:
+    if causes == {Cause.SURROUNDINGS} and view.now - entry.at > _CLOSED_FOR_SURROUNDINGS:
         entry = replace(entry, faulty="")
     if entry.revision is None:
         return entry

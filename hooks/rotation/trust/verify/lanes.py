@@ -1,7 +1,7 @@
 """Reviews the verifications of all lanes together, because they share one count of failures.
 
 A verification begins when the old NodeClaim is gone, and is stored in the lane's ``verifying`` annotation.
-:mod:`hooks.rotation.upkeep.setbacks` keeps the count.
+:mod:`hooks.rotation.trust.setbacks` keeps the count.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.upkeep.verify.last_verified import with_watch
-from hooks.rotation.upkeep.verify.long_drain import review_long_drain
-from hooks.rotation.upkeep.verify.review import Review
-from hooks.rotation.upkeep.verify.table import review_verification
+from hooks.rotation.trust.verify.last_verified import with_watch
+from hooks.rotation.trust.verify.long_drain import review_long_drain
+from hooks.rotation.trust.verify.review import Review
+from hooks.rotation.trust.verify.table import review_verification
 
 _NO_POLICY: Final = Policy("", Selector(), (), cooldown_after=ZERO)
 """The settings by which a verification ends if no valid RotationPolicy applies any more."""

@@ -10,7 +10,7 @@ from typing import TypeAlias, get_args
 
 from pydantic import BaseModel
 
-from hooks.protocol import suggestions
+from hooks.protocol.manifests import suggestions
 
 Fields: TypeAlias = Mapping[str, frozenset[str]]
 """The valid field names at each path of an object.

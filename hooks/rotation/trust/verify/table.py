@@ -19,15 +19,15 @@ from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationPhase, VerificationRecord
 from hooks.rotation.selection.candidates import is_pressed_for_time
 from hooks.rotation.state.lanes import may_wait_from
-from hooks.rotation.upkeep.verify import actions
-from hooks.rotation.upkeep.verify.context import Verification
-from hooks.rotation.upkeep.verify.judge import (
+from hooks.rotation.trust.verify import actions
+from hooks.rotation.trust.verify.context import Verification
+from hooks.rotation.trust.verify.judge import (
     judge_stall,
     stalls_on_canary,
     unproven_successor_has_failed,
 )
-from hooks.rotation.upkeep.verify.review import Review, Setback
-from hooks.rotation.upkeep.verify.successor import successor_is_not_ready
+from hooks.rotation.trust.verify.review import Review, Setback
+from hooks.rotation.trust.verify.successor import successor_is_not_ready
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,8 +15,8 @@ from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.upkeep.verify.review import Review, Setback
-from hooks.rotation.upkeep.verify.successor import successor_has_failed
+from hooks.rotation.trust.verify.review import Review, Setback
+from hooks.rotation.trust.verify.successor import successor_has_failed
 
 
 def begin_watching(view: View, policy: Policy, verified: VerificationRecord) -> Upkeep:

@@ -32,9 +32,9 @@ from hooks.rotation.reports.repair_events import dead_pod_event, repair_planned_
 from hooks.rotation.state.evictions import claims_to_close, is_evicting
 from hooks.rotation.state.halt import halt_of, may_replace_during_halt
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.upkeep.repair.detached import end_finished_trials
-from hooks.rotation.upkeep.repair.diagnosis import Cure, Diagnosis, Examiner
-from hooks.rotation.upkeep.repair.evictions import judged, worth_keeping
+from hooks.rotation.trust.repair.detached import end_finished_trials
+from hooks.rotation.trust.repair.diagnosis import Cure, Diagnosis, Examiner
+from hooks.rotation.trust.repair.evictions import judged, worth_keeping
 
 MAX_EXAMINED: Final = 20
 """How many Drifted nodes a NodePool examines in one turn."""
@@ -132,7 +132,7 @@ def _eligible(view: View, policy: Policy) -> list[Claim]:
     halt = halt_of(view.pool, policy)
     if policy.dry_run or not (policy.rotate_drifted or halt):
         return []
-    # If a repair's own successor has failed, the change has repaired nothing.
+    # If a repair's own successor has failed, the change has fixed nothing.
     if halt is not None and not is_corrected(view.obs, halt):
         return []
     # A move attends to the Pods on its successor.

@@ -40,7 +40,7 @@ from hooks.rotation.reports.present.workloads import moves_in_progress, time_to_
 from hooks.rotation.state.halt import halt_of, may_replace_during_halt
 from hooks.rotation.state.workloads import workload_key
 from hooks.rotation.successor.pod_requests import is_disrupted
-from hooks.rotation.upkeep.repair.obstacles import (
+from hooks.rotation.trust.repair.obstacles import (
     Obstacle,
     obstacle_to_any_eviction,
     obstacle_to_eviction,

@@ -29,7 +29,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
 from hooks.rotation.model.verdicts import Cause, Sign, Verdict
 from hooks.rotation.reports.present.workloads import moves_in_progress
-from hooks.rotation.upkeep.halt import first_deadline
+from hooks.rotation.trust.halt import first_deadline
 
 _MAX_NODES: Final = 10
 """How many of the launched nodes are read in a minute."""

@@ -1,8 +1,8 @@
 """Records the workloads that rotations have broken, and counts the rotations that the new nodes have failed.
 
-A broken workload only blocks its own nodes. :mod:`hooks.rotation.upkeep.verify.judge` decides whether a
-rotation counts as failed, and :mod:`hooks.rotation.upkeep.watch` does so for several rotations together.
-:mod:`hooks.rotation.upkeep.halt` acts on the count.
+A broken workload only blocks its own nodes. :mod:`hooks.rotation.trust.verify.judge` decides whether a
+rotation counts as failed, and :mod:`hooks.rotation.trust.watch` does so for several rotations together.
+:mod:`hooks.rotation.trust.halt` acts on the count.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ from hooks.rotation.reports.events import event_name
 from hooks.rotation.reports.safety_events import failed_verification_event, not_recovered_event
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.upkeep.halt import first_deadline, is_still_broken, review_halt
-from hooks.rotation.upkeep.halt_handover import halt_to_take_over
-from hooks.rotation.upkeep.verify.judge import counts_as_failure
-from hooks.rotation.upkeep.verify.review import Review, Setback
-from hooks.rotation.upkeep.watch import review_watch
+from hooks.rotation.trust.halt import first_deadline, is_still_broken, review_halt
+from hooks.rotation.trust.halt_handover import halt_to_take_over
+from hooks.rotation.trust.verify.judge import counts_as_failure
+from hooks.rotation.trust.verify.review import Review, Setback
+from hooks.rotation.trust.watch import review_watch
 
 _MAX_BROKEN: Final = 50
 """The number of broken workloads that a NodePool records. The oldest are forgotten first."""

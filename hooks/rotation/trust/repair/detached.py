@@ -16,7 +16,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.urgent import Eviction
 from hooks.rotation.model.writes import RestorePod
 from hooks.rotation.reports.present.workloads import moves_in_progress
-from hooks.rotation.upkeep.repair.evictions import TIME_TO_JUDGE
+from hooks.rotation.trust.repair.evictions import TIME_TO_JUDGE
 
 _MAX_READ: Final = 10
 """How many of the workloads that stay recorded one sync looks at."""

@@ -17,12 +17,12 @@ from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import VerificationPhase, VerificationRecord, Workload
 from hooks.rotation.state.records import recovery_deadline
-from hooks.rotation.upkeep.verify.judge import (
+from hooks.rotation.trust.verify.judge import (
     has_pod_with_time_left,
     judge_overdue,
 )
-from hooks.rotation.upkeep.verify.review import Setback
-from hooks.rotation.upkeep.verify.successor import with_successor
+from hooks.rotation.trust.verify.review import Setback
+from hooks.rotation.trust.verify.successor import with_successor
 
 
 class Verification:

@@ -2,7 +2,7 @@
 
 These are the rules by which one rotation alone leads to a halt. They change nothing themselves.
 :mod:`hooks.rotation.health.evidence` examines the single Pods for them, and
-:mod:`hooks.rotation.upkeep.setbacks` records their results.
+:mod:`hooks.rotation.trust.setbacks` records their results.
 """
 
 from __future__ import annotations
@@ -36,8 +36,8 @@ from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, ListTooLongError
 from hooks.rotation.model.records import Broken, FailedRotations, VerificationRecord, Workload
 from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
 from hooks.rotation.state.records import recovery_deadline
-from hooks.rotation.upkeep.verify.review import Setback
-from hooks.rotation.upkeep.verify.successor import successor_has_failed, with_successor
+from hooks.rotation.trust.verify.review import Setback
+from hooks.rotation.trust.verify.successor import successor_has_failed, with_successor
 
 
 def counts_as_failure(setback: Setback, earlier: FailedRotations | None) -> bool:
