@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import tomllib
-from importlib.metadata import requires, version
+from importlib.metadata import metadata, requires, version
 from pathlib import Path
 
 import pytest
@@ -104,3 +104,9 @@ def test_the_client_that_sends_no_token_is_excluded() -> None:
 @pytest.mark.parametrize("script", ["noderotation", "kubectl-noderotation"])
 def test_the_commands_are_there(script: str) -> None:
     assert PROJECT["scripts"][script] == "noderotation:main"
+
+
+def test_the_description_of_the_wheel_has_no_link_that_needs_the_repository() -> None:
+    description = metadata("noderotation").json["description"]
+    assert "maintenance windows" in description
+    assert re.findall(r"\]\((?!https://)[^)]*\)", str(description)) == []

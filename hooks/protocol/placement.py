@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final
+from typing import Final, Literal
 
 from hooks.protocol.common_fields import parse_requirements
 from hooks.protocol.core_shapes import (
@@ -152,13 +152,16 @@ def tolerations(spec: PodSpec) -> tuple[Toleration, ...]:
 def host_ports(spec: PodSpec) -> tuple[HostPort, ...]:
     """Return the host ports that a Pod's containers and sidecar containers occupy on the node."""
     sidecars = (c for c in spec.get("initContainers") or () if c.get("restartPolicy") == "Always")
+    key: Literal["containerPort", "hostPort"] = (
+        "containerPort" if spec.get("hostNetwork") else "hostPort"
+    )
     return tuple(
         HostPort(
             number, port.get("protocol") or "TCP", _normalize_host_ip(port.get("hostIP") or "")
         )
         for container in (*(spec.get("containers") or ()), *sidecars)
         for port in container.get("ports") or ()
-        if (number := port.get("containerPort" if spec.get("hostNetwork") else "hostPort"))
+        if (number := port.get(key))
     )
 
 

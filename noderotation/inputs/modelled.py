@@ -116,8 +116,11 @@ def _may_scale(old: Json, new: Json) -> bool:
     """Return whether the new bounds of a HorizontalPodAutoscaler may exclude today's number of Pods."""
     spec = mapping_at(new, "spec")
     current = mapping_at(old, "status").get("currentReplicas")
-    numbers = [spec.get("minReplicas", 1), current, spec.get("maxReplicas")]
-    return not all(isinstance(each, int) for each in numbers) or numbers != sorted(numbers)
+    lowest = spec.get("minReplicas", 1)
+    highest = spec.get("maxReplicas")
+    if isinstance(lowest, int) and isinstance(current, int) and isinstance(highest, int):
+        return not lowest <= current <= highest
+    return True
 
 
 def advice_for(value: Json) -> str:

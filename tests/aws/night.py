@@ -91,7 +91,8 @@ class AwsNight(BadNight):
 
     def app_with_volume(self, name: str, zone_label: str, zone: str) -> Object:
         """Create an EBS volume in the zone, and return a StatefulSet whose only Pod uses it."""
-        workload = self.app(name, "500m") | {"kind": "StatefulSet"}
+        workload = self.app(name, "500m")
+        workload["kind"] = "StatefulSet"
         claim = name_of(workload)
         term = {"matchExpressions": [rule(zone_label, "In", zone)]}
         source = {

@@ -136,7 +136,8 @@ def spot_interruption(night: AwsNight) -> None:
     """The successor is interrupted in mid-move, and EC2 has no capacity. The Pods return to the old node."""
     night.add_node_class(private_network=True)
     night.add_pool()
-    database = night.app("db", "500m") | {"kind": "StatefulSet"}
+    database = night.app("db", "500m")
+    database["kind"] = "StatefulSet"
     database["spec"]["template"]["metadata"]["annotations"] = ready_after("30s")
     night.run(database, night.app("web", "300m", replicas=2))
     (old,) = night.old_instances

@@ -69,7 +69,8 @@ class BadNight:
 
     def database(self, name: str, cpu: str) -> Object:
         """Create a ReadWriteOnce volume, and return a StatefulSet whose only Pod uses it."""
-        workload = self.deployment(name, cpu) | {"kind": "StatefulSet"}
+        workload = self.deployment(name, cpu)
+        workload["kind"] = "StatefulSet"
         self.stage.api.apply_objects(*volume_and_claim(name_of(workload), _NFS))
         volume = {"name": "data", "persistentVolumeClaim": {"claimName": name_of(workload)}}
         workload["spec"]["template"]["spec"]["volumes"] = [volume]

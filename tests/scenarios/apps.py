@@ -70,7 +70,8 @@ def begin_members(
     shape = replace(shape or Shape(), stateful=sum(replicas), stateless=0)
     stage.api.apply_objects(node_class(name), node_pool(name, shape))
     for number, size in enumerate(replicas):
-        one = lodgers(name, str(number), "2500m", size) | {"kind": "StatefulSet"}
+        one = lodgers(name, str(number), "2500m", size)
+        one["kind"] = "StatefulSet"
         own = {"pool": name, "app": name, "member": f"{name}-{number}", **labels}
         one["spec"] |= {"serviceName": name, "selector": {"matchLabels": own}}
         one["spec"]["template"]["metadata"] = {

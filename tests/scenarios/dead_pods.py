@@ -96,7 +96,8 @@ def _database_beside_an_attractive_node(world: Apps) -> Object:
     term = {"matchExpressions": [{"key": _ATTRACTIVE, "operator": "Exists"}]}
     preferred = [{"weight": 100, "preference": term}]
     affinity = {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preferred}}
-    database = lodgers(world.name, "db", "100m", affinity=affinity) | {"kind": "StatefulSet"}
+    database = lodgers(world.name, "db", "100m", affinity=affinity)
+    database["kind"] = "StatefulSet"
     database["spec"]["serviceName"] = world.name
     database["spec"]["template"]["metadata"]["annotations"] = dict(PROBED_POD)
     neighbour = lodgers(world.name, "neighbour", "1500m")

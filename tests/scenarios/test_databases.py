@@ -34,7 +34,8 @@ def stage() -> Iterator[Pools]:
 def database(stage: Pools, shape: Shape | None = None) -> World:
     """Create two instances on a node each, and request the rotation of the primary's node."""
     world = stage.pool(shape or Shape(grace="2m"))
-    members = lodgers("pa", "db", "3", 2) | {"kind": "StatefulSet"}
+    members = lodgers("pa", "db", "3", 2)
+    members["kind"] = "StatefulSet"
     members["spec"] |= {"serviceName": "db", "podManagementPolicy": "Parallel"}
     stage.api.apply_objects(members)
     stage.pause(MINUTE)

@@ -62,7 +62,8 @@ def test_a_namespace_too_large_to_read_holds_no_other_node(
 ) -> None:
     monkeypatch.setattr(reader, "LIST_LIMIT", 2)
     stage.pool(Shape(grace=None))
-    database = lodgers("pa", "db", "3", 1) | {"kind": "StatefulSet"}
+    database = lodgers("pa", "db", "3", 1)
+    database["kind"] = "StatefulSet"
     database["spec"] |= {"serviceName": "db", "podManagementPolicy": "Parallel"}
     stage.api.apply_objects(database, _never("pa-db"))
     stage.pause(60)

@@ -66,7 +66,8 @@ def _fewest_ready(stage: Pools, app: str) -> int:
 
 def _members(stage: Pools) -> None:
     """Create the StatefulSet ``pa-db``, whose three Pods need a node each."""
-    members = lodgers("pa", "db", "3", 3) | {"kind": "StatefulSet"}
+    members = lodgers("pa", "db", "3", 3)
+    members["kind"] = "StatefulSet"
     members["spec"] |= {"serviceName": "db", "podManagementPolicy": "Parallel"}
     stage.api.apply_objects(members)
     stage.pause(MINUTE)

@@ -303,7 +303,8 @@ def delete_pool(state: State, pool: Thing) -> State:
 
 def rules(**spec: Any) -> Rules:
     """A policy, and the same suspended."""
-    return Rules(thing(POLICY, policy(**spec)), thing(POLICY, policy(**spec | {"suspend": True})))
+    suspended: dict[str, Any] = spec | {"suspend": True}
+    return Rules(thing(POLICY, policy(**spec)), thing(POLICY, policy(**suspended)))
 
 
 def _policy(state: State, rules: Rules) -> Iterator[Move]:

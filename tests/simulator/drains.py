@@ -230,7 +230,8 @@ class Shop:
 
 
 def _till(ready_after: str, replicas: int) -> Obj:
-    deployment = workload(TILL, replicas=replicas) | {"kind": "Deployment"}
+    deployment = workload(TILL, replicas=replicas)
+    deployment["kind"] = "Deployment"
     template = deployment["spec"]["template"]["metadata"]
     template["annotations"] = {READY_AFTER: ready_after}
     return deployment

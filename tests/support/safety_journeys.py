@@ -54,7 +54,8 @@ SECOND_LANE: Final = lane_key(2, names.ACTIVE_ROTATION)
 def _verified(world: World, **spec: Any) -> World:
     """Return the world with a Ready Pod as the only workload of the NodeClaim ``old``."""
     scene.drop(world.pods, "web-1")
-    world.policies = [policy(**{"cooldownAfter": "20s", "safety": TIMES} | spec)]
+    defaults: dict[str, Any] = {"cooldownAfter": "20s", "safety": TIMES}
+    world.policies = [policy(**defaults | spec)]
     return with_replicas(world, replica("web", "old"))
 
 

@@ -80,4 +80,5 @@ def trouble_of(told: Json, live: Objects) -> Trouble:
         }
         for kind, things in told.get("change", {}).items()
     }
-    return Trouble(**told | {"change": change})
+    fields: dict[str, Any] = told | {"change": change}
+    return Trouble(**fields)

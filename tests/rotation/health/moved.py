@@ -49,7 +49,7 @@ def rotation(node: str = "new", **changes: Any) -> VerificationRecord:
     move = VerificationRecord(
         f"before-{node}", STARTED, old=GOOD, new=NEW, successor=node, completed=STARTED
     )
-    return replace(move, **{"versions": versions, "hosts": (node,)} | changes)
+    return replace(replace(move, versions=versions, hosts=(node,)), **changes)
 
 
 def watching(*rotations: VerificationRecord, **changes: Any) -> Pool:

@@ -31,7 +31,8 @@ def starting(minutes: int, **changes: Any) -> Pod:
 
 
 def in_words(pod: Pod, **terms: Any) -> str:
-    verdict = judge(pod, NOW, Terms(**{"timeout": 15 * MINUTE} | terms))
+    terms.setdefault("timeout", 15 * MINUTE)
+    verdict = judge(pod, NOW, Terms(**terms))
     return (
         f"{verdict.state} {verdict.sign} {verdict.cause}" if verdict.is_failing else verdict.state
     )

@@ -55,7 +55,8 @@ NEIGHBOUR = healthy("mail-0", "new")
 
 
 def diagnose(*pods: Pod, policy: Policy = POLICY, turn: int = 0, **world: Any) -> Diagnosis:
-    view = view_of(pods, policy=policy, **{"claims": CLAIMS} | world)
+    world.setdefault("claims", CLAIMS)
+    view = view_of(pods, policy=policy, **world)
     drifted = [each for each in view.obs.claims if each.drifted]
     return Examiner(view, view.reader, policy).diagnose(drifted, turn)
 

@@ -52,7 +52,8 @@ def the_last_of_two_replicas_is_kept(stage: Stage) -> None:
 @scenario(takes=50)
 def a_replica_leaves_before_its_primary(stage: Stage) -> None:
     """A primary and its replica leave their node in turn, although the operator waits for the replica."""
-    database = lodgers(stage.name, "db", "500m", 2) | {"kind": "StatefulSet"}
+    database = lodgers(stage.name, "db", "500m", 2)
+    database["kind"] = "StatefulSet"
     database["spec"] |= {"serviceName": stage.name, "podManagementPolicy": "Parallel"}
     driver = begin_together(stage, database, Shape(grace=None))
     (claim,) = driver.originals

@@ -19,7 +19,8 @@ def failing(times: int, reason: str = "SyncError", about: str = "weekend") -> St
         policy = {"kind": "RotationPolicy", "name": about}
         event: dict[str, Any] = {"reason": reason, "involvedObject": policy}
         for count in range(1, times):
-            history.put("Event", f"{about}.1", **event | {"count": count})
+            repeated: dict[str, Any] = event | {"count": count}
+            history.put("Event", f"{about}.1", **repeated)
         history.put("Event", f"{about}.2", **event)
 
     return step
