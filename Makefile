@@ -12,11 +12,12 @@ SOURCES := $(shell find hooks noderotation -not -name '__pycache__' -not -name '
 # `make coverage` runs the tests below, except for WALKS. Those tests have thousands of cases, and tracing
 # them is slow.
 WALKS := %/test_transitions.py %/test_promises.py %/test_crash_points.py %/drain/test_priorities.py
-CALLS := tests/test_fixtures.py::test_a_call
-OF_ROTATION := $(sort $(filter-out $(WALKS),$(shell find tests/budgets tests/rotation tests/sync -name 'test_*.py')))
+CALLS := tests/unit/hooks/test_fixtures.py::test_a_call
+ROTATION_FOLDERS := $(addprefix tests/unit/hooks/,rotation sync) $(addprefix tests/simulated/,budgets moves syncs)
+OF_ROTATION := $(sort $(filter-out $(WALKS),$(shell find $(ROTATION_FOLDERS) -name 'test_*.py')))
 # Only these scenarios let several moves share a workload.
-OF_ROTATION += $(sort $(wildcard tests/scenarios/test_wide*.py))
-OF_DRAIN := $(sort $(filter-out $(WALKS),$(shell find tests/drain -name 'test_*.py')))
+OF_ROTATION += $(sort $(wildcard tests/simulated/scenarios/test_wide*.py))
+OF_DRAIN := $(sort $(filter-out $(WALKS),$(shell find tests/unit/hooks/drain -name 'test_*.py')))
 
 # The tests must import the installed wheel, so neither the current directory nor the caller's PYTHONPATH may
 # take precedence.
@@ -57,8 +58,8 @@ test-rest: $(VENV)/.wheel ## like `make test test-long`, but skip the tests that
 .PHONY: test-lowest
 LOWEST := $(VENV)/lowest
 # These tests cover the code that calls the dependencies.
-OF_DEPENDENCIES := tests/app tests/cluster tests/protocol tests/telemetry tests/cli/test_main.py \
-	tests/server/test_gunicorn.py tests/cli/test_access.py tests/cli/test_shared_flags.py tests/cli/test_documents.py
+OF_DEPENDENCIES := $(addprefix tests/unit/hooks/,app cluster protocol telemetry server/test_gunicorn.py) \
+	$(addprefix tests/unit/noderotation/commands/test_,main.py access.py shared_flags.py documents.py)
 test-lowest: $(VENV)/.wheel $(LOWEST)/.pins ## run a part of the tests with the lowest allowed versions of the dependencies
 	$(LOWEST)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-index \
 		--force-reinstall dist/*.whl
@@ -75,7 +76,7 @@ fix: $(VENV)/.pins ## apply automatic lint fixes and format the code
 	$(RUN) ruff format .
 
 e2e: $(VENV)/.wheel ## run the end-to-end tests on a real control plane (needs Go; the first run builds the control plane)
-	$(RUN) pytest tests/e2e $(ARGS)
+	$(RUN) pytest tests/real/e2e $(ARGS)
 
 # The scenarios of each list run at the same time, so a list takes about as long as its slowest scenario.
 QUICK_SCENARIOS := due-before an-abort the-last-of-two-replicas-is-kept a-replica-leaves-before-its-primary \
@@ -83,52 +84,52 @@ QUICK_SCENARIOS := due-before an-abort the-last-of-two-replicas-is-kept a-replic
 QUICK_DRAINS := a-night-without-the-registry a-rotation-with-the-webhook kubectl-drains-a-node
 .PHONY: e2e-quick verify
 e2e-quick: $(VENV)/.wheel ## run the end-to-end tests that CI runs: Surge, MoveFirst, a halt and the graceful drain
-	$(RUN) pytest tests/e2e/test_admission.py \
-		$(QUICK_DRAINS:%='tests/e2e/test_drain.py::TestAllAtOnce::test_beside_others[%]') \
-		tests/e2e/test_drain.py::test_the_rights_suffice \
-		$(QUICK_SCENARIOS:%='tests/e2e/test_scenarios.py::test_beside_others[%]') \
-		tests/e2e/test_scenarios.py::test_the_rights_suffice $(ARGS)
+	$(RUN) pytest tests/real/e2e/test_admission.py \
+		$(QUICK_DRAINS:%='tests/real/e2e/test_drain.py::TestAllAtOnce::test_beside_others[%]') \
+		tests/real/e2e/test_drain.py::test_the_rights_suffice \
+		$(QUICK_SCENARIOS:%='tests/real/e2e/test_scenarios.py::test_beside_others[%]') \
+		tests/real/e2e/test_scenarios.py::test_the_rights_suffice $(ARGS)
 
 verify: ## run the suites of CI, all end-to-end tests and the other slow suites (needs root; takes about an hour)
 	.ci/verify
 
 e2e-long: $(VENV)/.wheel ## like `make e2e`, but repeat the tests more often and watch an idle NodePool for ten minutes
-	NODEROTATION_LONG=1 $(RUN) pytest tests/e2e $(ARGS)
+	NODEROTATION_LONG=1 $(RUN) pytest tests/real/e2e $(ARGS)
 
 # The KWOK provider of Karpenter 1.0 cannot delay a node or add an instance type, which many scenarios need.
-OLDEST_FILES = $(addprefix tests/e2e/test_,drain.py karpenter.py rotation.py scenarios.py)
+OLDEST_FILES = $(addprefix tests/real/e2e/test_,drain.py karpenter.py rotation.py scenarios.py)
 OLDEST_TESTS = test_karpenter or each_node_after or a-rotation-with or karpenter-deletes or one-claim-is-due \
 	or a-host-leaves or near-the-deadline or drift-waits or limits-leave-no-room or each-kind-of-controller
 e2e-oldest: $(VENV)/.wheel ## run a selection of the end-to-end tests with the oldest supported Karpenter
 	NODEROTATION_OLDEST_KARPENTER=1 $(RUN) pytest $(OLDEST_FILES) -k '$(OLDEST_TESTS)' $(ARGS)
 
 e2e-upgrade: $(VENV)/.wheel ## upgrade from the previous release during rotations and a halt, on a real control plane
-	$(RUN) pytest tests/e2e/upgrade.py $(ARGS)
+	$(RUN) pytest tests/real/e2e/upgrade.py $(ARGS)
 
 e2e-node: $(VENV)/.wheel ## test the chart and the pre-pull on real kubelets (needs root, Go and containerd)
-	$(VENV)/bin/python -P tests/node/launch.py tests/node $(ARGS)
+	$(VENV)/bin/python -P tests/support/real/node/launch.py tests/real/node $(ARGS)
 
 .PHONY: e2e-install
 e2e-install: $(VENV)/.wheel cli ## follow docs/install.md on real kubelets (needs the same as e2e-node, and METACONTROLLER)
-	$(VENV)/bin/python -P tests/node/launch.py tests/node/first_day.py $(ARGS)
+	$(VENV)/bin/python -P tests/support/real/node/launch.py tests/real/node/first_day.py $(ARGS)
 
 .PHONY: e2e-aws
 e2e-aws: $(VENV)/.wheel ## rotate nodes with Karpenter's real AWS provider and a mock of AWS (needs Go, unshare and ip)
-	$(VENV)/bin/python -P tests/aws/launch.py tests/aws $(ARGS)
+	$(VENV)/bin/python -P tests/support/real/aws/launch.py tests/real/aws $(ARGS)
 
 .PHONY: e2e-requests
 e2e-requests: $(VENV)/.wheel ## count the requests that fail while Karpenter or noderotation replaces a real node (needs the same as e2e-node)
-	$(VENV)/bin/python -P tests/node/launch.py tests/node/traffic/nights.py $(ARGS); \
-		status=$$?; PYTHONPATH=. $(RUN) tests.node.traffic.results && exit $$status
+	$(VENV)/bin/python -P tests/support/real/node/launch.py tests/real/node/traffic/nights.py $(ARGS); \
+		status=$$?; PYTHONPATH=. $(RUN) tests.support.real.node.traffic.results && exit $$status
 
 search: $(VENV)/.wheel ## search 100,000 states of a small simulated cluster for a violated guarantee
-	PYTHONHASHSEED=0 $(RUN) pytest tests/search -s $(ARGS)
+	PYTHONHASHSEED=0 $(RUN) pytest tests/simulated/search -s $(ARGS)
 
 soak: $(VENV)/.wheel ## run all random tests at full size, with 1,000 random clusters (SEEDS=17 or SEEDS=1-50 runs only these)
-	NODEROTATION_SOAK=1 $(if $(SEEDS),NODEROTATION_SEEDS=$(SEEDS)) $(RUN) pytest tests/soak/test_worlds.py -nauto --dist=worksteal -v $(ARGS)
+	NODEROTATION_SOAK=1 $(if $(SEEDS),NODEROTATION_SEEDS=$(SEEDS)) $(RUN) pytest tests/simulated/soak/test_worlds.py -nauto --dist=worksteal -v $(ARGS)
 
 coverage: $(VENV)/.wheel ## require 100% branch coverage of hooks/rotation and hooks/drain, and of the sync steps by fixtures alone
-	$(RUN) pytest $(CALLS) -k nodepool/ -q -nauto --cov --cov-config=tests/sync/table.coveragerc
+	$(RUN) pytest $(CALLS) -k nodepool/ -q -nauto --cov --cov-config=tests/unit/hooks/sync/table.coveragerc
 	$(RUN) pytest $(CALLS) -k 'not nodepool/' -q --cov --cov-append --cov-report=
 	@$(RUN) pytest $(OF_ROTATION) $(OF_CI) -q -nauto --dist=worksteal --cov --cov-append --cov-report=
 	$(RUN) coverage report --include='*/hooks/rotation/*' --fail-under=100
@@ -136,7 +137,7 @@ coverage: $(VENV)/.wheel ## require 100% branch coverage of hooks/rotation and h
 	$(RUN) coverage report --include='*/hooks/drain/*' --fail-under=100
 
 rules: $(VENV)/.wheel ## validate the manifests, alerts and dashboard with kubectl and promtool
-	$(RUN) pytest tests/rules $(ARGS)
+	$(RUN) pytest tests/real/rules $(ARGS)
 
 bench: bench-cpu bench-plane ## check the performance limits in benchmarks/ (needs Go; the first run builds the control plane)
 
@@ -184,29 +185,29 @@ bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (t
 
 soak: $(if $(SEEDS),,soak-tests soak-lanes twin)
 soak-tests: $(VENV)/.wheel ## run `make test test-long test-slow` with all their random cases (part of soak)
-	NODEROTATION_SOAK=1 $(TESTS) --dist=worksteal --timeout=1800 --ignore=tests/soak/test_worlds.py $(ARGS)
+	NODEROTATION_SOAK=1 $(TESTS) --dist=worksteal --timeout=1800 --ignore=tests/simulated/soak/test_worlds.py $(ARGS)
 
 soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, twelve injected bugs and 10,000 rotations under faults (part of soak)
-	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
-	$(RUN) pytest tests/soak/lanes/mutation.py -nauto --dist=worksteal -v
-	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
-	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0 --wide=small --rotations=1000
-	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0 --wide=large --rotations=250
+	NODEROTATION_NODES=200 $(RUN) pytest tests/simulated/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
+	$(RUN) pytest tests/simulated/soak/lanes/mutation.py -nauto --dist=worksteal -v
+	PYTHONPATH=. $(RUN) tests.support.soak.lanes --jobs=0
+	PYTHONPATH=. $(RUN) tests.support.soak.lanes --jobs=0 --wide=small --rotations=1000
+	PYTHONPATH=. $(RUN) tests.support.soak.lanes --jobs=0 --wide=large --rotations=250
 
 twin: $(VENV)/.wheel ## run 160 random clusters with noderotation and with two set-ups of Karpenter, and compare the runs (part of soak)
-	PYTHONPATH=. $(RUN) tests.twin $(if $(SEED),--seed=$(SEED)) $(if $(CLUSTERS),--clusters=$(CLUSTERS)) \
+	PYTHONPATH=. $(RUN) tests.support.twin $(if $(SEED),--seed=$(SEED)) $(if $(CLUSTERS),--clusters=$(CLUSTERS)) \
 		$(if $(ROTATIONS),--rotations=$(ROTATIONS)) $(ARGS)
 
 soak-safety: twin ## the same as `make twin`
 
 web: $(VENV)/.wheel ## test the plan's web page in a browser (needs Chromium on PATH, or CHROMIUM=file)
-	$(RUN) pytest tests/web $(ARGS)
+	$(RUN) pytest tests/real/web $(ARGS)
 
 reasons: $(VENV)/.pins ## regenerate the reference in docs/reference/reasons.md from the table of reasons
-	PYTHONPATH=. $(RUN) tests.docs.reasons_page
+	PYTHONPATH=. $(RUN) tests.support.repository.reasons_page
 
 schema: $(VENV)/.pins ## regenerate the JSON schema for editors in schemas/ from the RotationPolicy CRD
-	PYTHONPATH=. $(RUN) tests.protocol.editor_schema
+	PYTHONPATH=. $(RUN) tests.support.repository.editor_schema
 
 picture: $(VENV)/.wheel ## regenerate docs/plan.svg from examples/fleet
 # The plan lasts until every node would have expired.
@@ -232,11 +233,11 @@ push: ## push the image that `make image` built to the repository IMAGE
 	release/image push $(ARGS)
 
 shipped: $(VENV)/.wheel ## test the documented installation of the image, chart and wheel (needs root, Go and .ci/tools)
-	$(RUN) pytest tests/shipped $(ARGS)
+	$(RUN) pytest tests/real/shipped $(ARGS)
 
 .PHONY: e2e-terraform
 e2e-terraform: $(VENV)/.wheel ## follow the guide's Terraform example (needs the same as shipped, and tofu with two providers)
-	$(RUN) pytest tests/shipped/terraform.py $(ARGS)
+	$(RUN) pytest tests/real/shipped/terraform.py $(ARGS)
 
 version: ## copy the version from pyproject.toml to the chart and the manifests
 	release/version --write

@@ -23,7 +23,7 @@ build_wheel() {
 build_control_plane() {
     stage 'the programs of the control plane'
     local kubectl
-    kubectl=$(PYTHONPATH=. .venv/bin/python -m tests.e2e.programs | sed -n 's/^kubectl\t//p')
+    kubectl=$(PYTHONPATH=. .venv/bin/python -m tests.support.real.e2e.programs | sed -n 's/^kubectl\t//p')
     if ! command -v kubectl >/dev/null; then
         mkdir -p .venv/tools
         ln -sf "$kubectl" .venv/tools/kubectl

@@ -17,10 +17,10 @@ from hooks import names
 from hooks.cluster import transport
 from noderotation.simulator.cluster.metacontroller.webhook import Reply
 from noderotation.simulator.verdict.rotations import Interval, own_intervals
-from tests.scenarios.driver import begin
-from tests.scenarios.embedded_machines import PACE
-from tests.scenarios.manifests import Shape
-from tests.soak.lanes.direct import DirectStage
+from tests.support.scenarios.driver import begin
+from tests.support.scenarios.embedded_machines import PACE
+from tests.support.scenarios.manifests import Shape
+from tests.support.soak.lanes.direct import DirectStage
 
 
 class Count(NamedTuple):

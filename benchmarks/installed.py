@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from tests.e2e.control_plane import ControlPlane
-from tests.e2e.history import Recorder
-from tests.e2e.installation import Installation
-from tests.e2e.programs import programs
+from tests.support.real.e2e.control_plane import ControlPlane
+from tests.support.real.e2e.history import Recorder
+from tests.support.real.e2e.installation import Installation
+from tests.support.real.e2e.programs import programs
 
 
 @contextmanager

@@ -2,8 +2,8 @@
 
 Owns what is started for the eviction benchmark: etcd, the API server and our server, with the rights
 that the manifests give it. Nothing else runs, so that what is measured shares the processors with
-nothing but itself. Leaves the programs' flags to :mod:`tests.e2e.control_plane`, and our server to
-:mod:`tests.e2e.drain.server`.
+nothing but itself. Leaves the programs' flags to :mod:`tests.support.real.e2e.control_plane`, and our
+server to :mod:`tests.support.real.e2e.drain.server`.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from benchmarks.load import AT_ONCE
 from hooks import names
 from hooks.cluster.connection import Connection, connect
 from hooks.cluster.credentials import find_access
-from tests.e2e.control_plane import ControlPlane
-from tests.e2e.credentials import ADMIN
-from tests.e2e.drain.server import GracefulDrain
-from tests.e2e.installation import NAMESPACE, Installation
-from tests.e2e.processes import Child
+from tests.support.real.e2e.control_plane import ControlPlane
+from tests.support.real.e2e.credentials import ADMIN
+from tests.support.real.e2e.drain.server import GracefulDrain
+from tests.support.real.e2e.installation import NAMESPACE, Installation
+from tests.support.real.e2e.processes import Child
 
 SERVER: Final = "eviction server"
 API_SERVER: Final = "kube-apiserver"

@@ -36,8 +36,8 @@ from hooks import names
 from hooks.cluster.connection import Connection
 from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.errors import ClusterError
-from tests.e2e.programs import programs
-from tests.support.singleton import review
+from tests.support.objects.singleton import review
+from tests.support.real.e2e.programs import programs
 from tests.support.waiting import wait_until
 
 DEPLOYMENTS: Final = 1000

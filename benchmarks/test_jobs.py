@@ -12,11 +12,11 @@ import pytest
 
 from benchmarks.installed import installed_plane
 from benchmarks.runs import BUILDING
-from tests.e2e.stage import HookServer, RealStage
-from tests.scenarios.job_stream import Outcome, outcome_of, stream
-from tests.scenarios.manifests import NAMESPACE, Shape, node_class, node_pool
-from tests.scenarios.policies import policy, stamp
-from tests.scenarios.world import World
+from tests.support.real.e2e.stage import HookServer, RealStage
+from tests.support.scenarios.job_stream import Outcome, outcome_of, stream
+from tests.support.scenarios.manifests import NAMESPACE, Shape, node_class, node_pool
+from tests.support.scenarios.policies import policy, stamp
+from tests.support.scenarios.world import World
 
 NODES: Final = 3
 RUN_TIMES: Final = ("7s", "11s", "13s")

@@ -15,11 +15,11 @@ from benchmarks.installed import installed_plane
 from benchmarks.plane import processor_seconds_of
 from benchmarks.runs import BUILDING, median_of_runs
 from noderotation.simulator.verdict.rotations import most_at_once
-from tests.e2e.control_plane import ControlPlane
-from tests.e2e.history import Recorder
-from tests.e2e.installation import Installation
-from tests.e2e.stage import HookServer, RealStage
-from tests.scenarios.apps import RACES, begin_apps
+from tests.support.real.e2e.control_plane import ControlPlane
+from tests.support.real.e2e.history import Recorder
+from tests.support.real.e2e.installation import Installation
+from tests.support.real.e2e.stage import HookServer, RealStage
+from tests.support.scenarios.apps import RACES, begin_apps
 
 NODES: Final = 24
 LANES: Final = 6

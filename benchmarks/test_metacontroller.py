@@ -18,11 +18,11 @@ import urllib3
 from benchmarks.copies import Original, create_original
 from benchmarks.plane import PROC, BarePlane, processor_seconds_of
 from benchmarks.runs import BUILDING
-from tests.e2e.front import Front
-from tests.e2e.installation import Installation
-from tests.e2e.processes import Child, free_ports
-from tests.e2e.programs import karpenter_source, metacontroller, programs
-from tests.manifest_files import ROOT
+from tests.support.checkout import ROOT
+from tests.support.real.e2e.front import Front
+from tests.support.real.e2e.installation import Installation
+from tests.support.real.e2e.processes import Child, free_ports
+from tests.support.real.e2e.programs import karpenter_source, metacontroller, programs
 from tests.support.waiting import wait_until
 
 SIZES: Final = ((1, 1), (2_000, 100), (20_000, 100), (20_000, 1_000))

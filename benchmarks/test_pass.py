@@ -35,8 +35,8 @@ from hooks.settings import read_settings
 from hooks.sync.history import HistoryWriter
 from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.log import configure
-from tests.protocol.recorded import body, exchanges, lines, syncs
-from tests.support.live import CLAIM, NODE, POD, POOL, Live
+from tests.support.api.live import CLAIM, NODE, POD, POOL, Live
+from tests.support.protocol.recorded import body, exchanges, lines, syncs
 
 Json = dict[str, Any]
 

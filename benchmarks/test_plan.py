@@ -19,8 +19,8 @@ from typing import Any, NamedTuple
 import pytest
 
 from benchmarks.runs import median_of_runs
-from tests.forecast.dumps import Object, at, budget, dump, fleet, pod
-from tests.forecast.large_fleet import large_fleet
+from tests.support.forecast.dumps import Object, at, budget, dump, fleet, pod
+from tests.support.forecast.large_fleet import large_fleet
 
 # A process inherits the peak memory of the one that starts it, so a small one stands in between.
 MEASURE = """

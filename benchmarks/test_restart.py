@@ -9,9 +9,9 @@ import pytest
 
 from benchmarks.installed import installed_plane
 from benchmarks.runs import BUILDING, median_of_runs
-from tests.e2e.stage import HookServer, RealStage
-from tests.scenarios.driver import begin
-from tests.scenarios.manifests import Shape
+from tests.support.real.e2e.stage import HookServer, RealStage
+from tests.support.scenarios.driver import begin
+from tests.support.scenarios.manifests import Shape
 
 OUTAGE: Final = 25.0
 """The seconds without a hook server. They are enough for Metacontroller's back-off to exceed the bound."""

@@ -18,10 +18,10 @@ from benchmarks.critical_path import Count, count_critical_path
 from benchmarks.installed import installed_plane
 from benchmarks.runs import BUILDING, median_of_runs
 from noderotation.simulator.verdict.rotations import medians, rotations
-from tests.e2e import audit
-from tests.e2e.stages import READY_AFTER
-from tests.e2e.story import Story
-from tests.e2e.world import World
+from tests.support.real.e2e import audit
+from tests.support.real.e2e.stages import READY_AFTER
+from tests.support.real.e2e.story import Story
+from tests.support.real.e2e.world import World
 
 BOUNDS: Final = {
     "anchor to cordon": [Count(syncs=1, calls=7), Count(1, 11), Count(1, 11)],

@@ -19,8 +19,8 @@ import urllib3
 
 from noderotation.inputs.listing import KINDS
 from noderotation.simulator.cluster.httpapi.server import ApiServer
-from tests.forecast.dumps import Object, at, budget, node, pod, policy, pool
-from tests.forecast.served import run_on, serving
+from tests.support.forecast.dumps import Object, at, budget, node, pod, policy, pool
+from tests.support.forecast.served import run_on, serving
 
 POOLS = {"solo": 1, "batch": 100, "web": 300, "general": 599}
 SHARING = ("web", "general")

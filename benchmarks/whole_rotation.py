@@ -16,13 +16,13 @@ from typing_extensions import override
 from hooks.cluster import transport
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.verdict.queries import is_ready
-from tests.e2e.audit import WRITES
-from tests.scenarios.driver import begin
-from tests.scenarios.embedded_machines import PACE
-from tests.scenarios.manifests import Shape, lodgers
-from tests.scenarios.policies import policy
-from tests.scenarios.world import World
-from tests.soak.lanes.direct import DirectStage
+from tests.support.real.e2e.audit import WRITES
+from tests.support.scenarios.driver import begin
+from tests.support.scenarios.embedded_machines import PACE
+from tests.support.scenarios.manifests import Shape, lodgers
+from tests.support.scenarios.policies import policy
+from tests.support.scenarios.world import World
+from tests.support.soak.lanes.direct import DirectStage
 
 _PATH: Final = re.compile(r"/v1\w*/(?:namespaces/[^/]+/)?(?P<resource>\w+)(?P<name>/)?")
 

@@ -1,8 +1,9 @@
 # A RotationPolicy specifies when and how the nodes of the selected NodePools are rotated.
 #
-# hooks/protocol/policy_shapes.py defines the same spec for the hook server, and tests/protocol/test_crd.py
-# verifies that the two definitions agree. Lists and strings have a maximum length so that the estimated
-# cost of the CEL rules stays within the API server's limit.
+# hooks/protocol/policy_shapes.py defines the same spec for the hook server, and
+# tests/unit/hooks/protocol/test_crd.py verifies that the two definitions agree.
+# Lists and strings have a maximum length so that the estimated cost of the CEL rules stays within the API
+# server's limit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

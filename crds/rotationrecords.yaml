@@ -1,7 +1,7 @@
 # The two kinds of the history: RotationRecord and NodeInventory. Rotations also work without them.
 #
-# hooks/history/model.py defines the same fields, and tests/history/test_format.py verifies that the two
-# definitions agree.
+# hooks/history/model.py defines the same fields, and tests/unit/hooks/history/test_format.py
+# verifies that the two definitions agree.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -17,8 +17,8 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 
-# Scenarios assert outside of test modules.
-pytest.register_assert_rewrite("tests.scenarios", "tests.twin.situations")
+# Helpers assert too, and a failure there must show its values.
+pytest.register_assert_rewrite("tests.support")
 sys.path.append(str(Path(__file__).parents[1]))
 
 from tests.support.sizes import IS_SOAK, sized  # noqa: E402 - needs the checkout on the path

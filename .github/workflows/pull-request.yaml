@@ -40,13 +40,13 @@ jobs:
       - uses: actions/setup-go@v5
         id: go
         with:
-          go-version-file: tests/e2e/programs/karpenter/go.mod
+          go-version-file: tests/support/real/e2e/programs/karpenter/go.mod
           # The next step caches the built programs, which are much smaller than Go's own caches.
           cache: false
       - uses: actions/cache@v4
         with:
           path: ~/.cache/noderotation-e2e
-          key: programs-${{ steps.go.outputs.go-version }}-${{ hashFiles('tests/e2e/programs/**', 'tests/e2e/programs.py') }}
+          key: programs-${{ steps.go.outputs.go-version }}-${{ hashFiles('tests/support/real/e2e/programs/**', 'tests/support/real/e2e/programs.py') }}
       - run: make e2e
       - name: Keep the control plane's logs
         if: failure()

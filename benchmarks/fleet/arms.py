@@ -19,13 +19,13 @@ from benchmarks.fleet import pool
 from benchmarks.fleet.filling import fill, pods_are_ready
 from benchmarks.fleet.observer import Figures, observe
 from noderotation.simulator.verdict.history import Object
-from tests.e2e.audit import calls
-from tests.e2e.control_plane import ControlPlane
-from tests.e2e.drain.server import GracefulDrain
-from tests.e2e.history import Recorder
-from tests.e2e.installation import Installation
-from tests.e2e.programs import programs
-from tests.scenarios.policies import ALWAYS_OPEN
+from tests.support.real.e2e.audit import calls
+from tests.support.real.e2e.control_plane import ControlPlane
+from tests.support.real.e2e.drain.server import GracefulDrain
+from tests.support.real.e2e.history import Recorder
+from tests.support.real.e2e.installation import Installation
+from tests.support.real.e2e.programs import programs
+from tests.support.scenarios.policies import ALWAYS_OPEN
 from tests.support.waiting import wait_until
 
 NODEROTATION: Final = "noderotation"

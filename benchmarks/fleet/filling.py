@@ -11,7 +11,7 @@ from typing import Final
 
 from benchmarks.fleet import pool
 from noderotation.simulator.verdict.history import Object
-from tests.e2e.api import Api
+from tests.support.real.e2e.api import Api
 from tests.support.waiting import wait_until
 
 TIMEOUT: Final = 180

@@ -10,7 +10,7 @@ from collections import Counter
 from typing import Final, NamedTuple
 
 from noderotation.simulator.verdict.history import Object
-from tests.e2e.stages import DIES_AFTER, READY_AFTER
+from tests.support.real.e2e.stages import DIES_AFTER, READY_AFTER
 
 NAME: Final = "fleet"
 NAMESPACE: Final = "default"

@@ -19,7 +19,7 @@ from noderotation.simulator.cluster.httpapi.reading import Reader, _Rest, matche
 from noderotation.simulator.cluster.httpapi.targets import Target
 from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
 from noderotation.simulator.cluster.store.store import ObjectStore
-from tests.scenarios.manifests import NAMESPACE
+from tests.support.scenarios.manifests import NAMESPACE
 
 PODS_PER_NODE: Final = 20
 PDBS_PER_NODE: Final = 3

@@ -25,10 +25,10 @@ from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request, S
 from noderotation.simulator.cluster.httpapi.subresources import evictions
 from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport, Reply
 from noderotation.simulator.cluster.objects import name_of
-from tests.e2e.installation import python_path
-from tests.e2e.processes import Child, answers, free_ports
-from tests.scenarios.embedded_hooks import TOKEN
-from tests.scenarios.embedded_stage import EmbeddedStage, _kubeconfig
+from tests.support.real.e2e.installation import python_path
+from tests.support.real.e2e.processes import Child, answers, free_ports
+from tests.support.scenarios.embedded_hooks import TOKEN
+from tests.support.scenarios.embedded_stage import EmbeddedStage, _kubeconfig
 
 _KINDS: Final = {
     "nodes": "Node",

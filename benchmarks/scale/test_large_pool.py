@@ -20,20 +20,20 @@ from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.queries import is_ready, label
-from tests.e2e.control_plane import ControlPlane
-from tests.e2e.history import Recorder
-from tests.e2e.programs import programs
-from tests.scenarios.embedded_stage import EmbeddedStage
-from tests.scenarios.faults import fail_pod
-from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
-from tests.scenarios.policies import ALWAYS_OPEN, policy
-from tests.scenarios.recommended import default_disruption
-from tests.scenarios.stage import Api, Object
-from tests.scenarios.wide import budget_of, fewest_ready, most_moves_at_once
-from tests.scenarios.world import World
+from tests.support.real.e2e.control_plane import ControlPlane
+from tests.support.real.e2e.history import Recorder
+from tests.support.real.e2e.programs import programs
 from tests.support.recommended import RECOMMENDED_SPEC
+from tests.support.scenarios.embedded_stage import EmbeddedStage
+from tests.support.scenarios.faults import fail_pod
+from tests.support.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
+from tests.support.scenarios.policies import ALWAYS_OPEN, policy
+from tests.support.scenarios.recommended import default_disruption
+from tests.support.scenarios.stage import Api, Object
+from tests.support.scenarios.wide import budget_of, fewest_ready, most_moves_at_once
+from tests.support.scenarios.world import World
+from tests.support.twin.playing import PACE
 from tests.support.waiting import wait_until
-from tests.twin.playing import PACE
 
 POOL: Final = "large"
 NODES: Final = 200

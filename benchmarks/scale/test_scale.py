@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from pathlib import Path
 from typing import Final
 
 import pytest
@@ -15,17 +14,18 @@ from benchmarks.scale.stage import LargeStage
 from hooks.rotation.model.quantity import parse_quantity
 from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.verdict.queries import anchors, is_ready
-from tests.scenarios.apps import budget_over
-from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
-from tests.scenarios.policies import policy
-from tests.scenarios.stage import Object
-from tests.scenarios.wishes import ZONE, apart_from, spread
+from tests.support.checkout import ROOT
+from tests.support.scenarios.apps import budget_over
+from tests.support.scenarios.manifests import Shape, lodgers, node_class, node_pool
+from tests.support.scenarios.policies import policy
+from tests.support.scenarios.stage import Object
+from tests.support.scenarios.wishes import ZONE, apart_from, spread
 
 POOL: Final = "large"
 MOST_GROWTH: Final = 1.15
 LANES: Final = 50
 LONGEST_SYNC: Final = 2.0
-CHART_VALUES: Final = Path(__file__).parents[2] / "charts/noderotation/values.yaml"
+CHART_VALUES: Final = ROOT / "charts/noderotation/values.yaml"
 MEMORY_REQUEST: Final = yaml.safe_load(CHART_VALUES.read_bytes())["resources"]["requests"]["memory"]
 MOST_MEGABYTES: Final = float(parse_quantity(MEMORY_REQUEST)) / 1e6
 DUE: Final = {"metadata": {"annotations": {"noderotation.io/due": "true"}}}

@@ -1,8 +1,8 @@
 """The schema of a RotationPolicy's ``spec`` (noderotation.io/v1alpha1), with its limits and defaults.
 
 ``crds/rotationpolicies.yaml`` defines the same schema for the API server, and
-tests/protocol/test_crd.py verifies that the two agree. Only this schema checks that a time zone exists,
-because the API server's time zone database may be outdated or missing.
+tests/unit/hooks/protocol/test_crd.py verifies that the two agree. Only this schema checks that a time zone
+exists, because the API server's time zone database may be outdated or missing.
 
 The string formats are in :mod:`hooks.protocol.policy_formats`, and :mod:`hooks.protocol.policy`
 converts a validated spec to a dataclass.

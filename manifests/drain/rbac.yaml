@@ -1,6 +1,6 @@
 # The permissions of the graceful drain. The comment above each rule explains why the rule is needed. Neither
 # the webhook nor the hook server watches any resource. If you change a rule, also change the list in
-# tests/test_manifests_drain.py.
+# tests/unit/repository/test_manifests_drain.py.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,7 +1,7 @@
 """Lists the permissions that the manifests grant to each ServiceAccount.
 
-The installed command has no manifests, so it needs this list. tests/doctor/test_permissions.py verifies
-that the list and the manifests agree.
+The installed command has no manifests, so it needs this list.
+tests/unit/noderotation/doctor/test_permissions.py verifies that the list and the manifests agree.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ prefix, ``-`` before a removed one, ``label`` before a label), ``delete old`` a 
 from __future__ import annotations
 
 from hooks import names
-from tests.support.live import CLAIM, NODE, Json
+from tests.support.api.live import CLAIM, NODE, Json
 
 _KINDS = {CLAIM: "claim", NODE: "node"}
 

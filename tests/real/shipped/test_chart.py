@@ -1,0 +1,521 @@
+"""The chart renders what kustomize renders, and each value reaches its place."""
+
+from __future__ import annotations
+
+import base64
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from hooks import names
+from hooks.protocol.drain_settings import parse_namespace_selector
+from hooks.rotation.model.selectors import matches
+from tests.support.real.shipped.rendered import by_name
+from tests.support.real.shipped.shell import VERSION, Failed, Shell, blocks
+from tests.support.repository.manifest_files import EVICTION, HOOKS, SYSTEM, metacontroller_affinity
+
+CHART = "charts/noderotation"
+PEM = "-----BEGIN CERTIFICATE-----\n"
+ON = {"enabled": True}
+ON_HOST = {**ON, "hostNetwork": True}
+CRDS = ("rotationpolicies", "rotationrecords", "nodeinventories")
+WEBHOOK = "ValidatingWebhookConfiguration/graceful-drain"
+NAMESPACE_NAME = "kubernetes.io/metadata.name"
+SPREAD = {
+    "topologyKey": "kubernetes.io/hostname",
+    "maxSkew": 1,
+    "whenUnsatisfiable": "DoNotSchedule",
+}
+EVERYTHING: dict[str, Any] = {
+    "drain": {**ON, "flowSchema": True},
+    "monitoring": ON,
+    "moveFirst": ON,
+    "manageBudgets": ON,
+    "detachPods": ON,
+    "policies": {"api": {"nodePoolSelector": {}, "maintenanceWindows": []}},
+}
+
+
+def render(shell: Shell, values: dict[str, Any], chart: str = CHART) -> dict[str, Any]:
+    return by_name(shell.run(f"helm template noderotation {chart} -f -", yaml.safe_dump(values)))
+
+
+@pytest.mark.parametrize(
+    ("overlay", "values"),
+    [
+        ("", {}),
+        ("monitoring", {"monitoring": ON}),
+        ("move-first", {"moveFirst": ON}),
+        ("manage-budgets", {"manageBudgets": ON}),
+        ("detach-pods", {"detachPods": ON}),
+        ("recommended", {"recommended": True, "drain": {}}),
+        ("drain-cert-manager drain-flowschema", {"drain": {**ON, "flowSchema": True}}),
+        ("drain-own-certificates", {"drain": {**ON, "certificate": "own", "caBundle": PEM}}),
+    ],
+)
+def test_it_has_the_objects_of_the_manifests(
+    shell: Shell, overlay: str, values: dict[str, Any]
+) -> None:
+    shell.run(f"helm lint --strict {CHART} -f -", yaml.safe_dump(values))
+    expected = by_name(shell.run("kubectl kustomize manifests"))
+    for one in overlay.split():
+        expected |= by_name(shell.run(f"kubectl kustomize manifests/overlays/{one}"))
+    found = render(shell, values)
+    # What those who use kustomize do by hand.
+    assert len(base64.b64decode(found.pop("Secret/noderotation-hook-token")["data"]["token"])) == 64
+    for crd in (found[f"CustomResourceDefinition/{plural}.noderotation.io"] for plural in CRDS):
+        assert crd["metadata"]["annotations"].pop("helm.sh/resource-policy") == "keep"
+    for name in (HOOKS, EVICTION) if "drain" in values else ():
+        pod = found[f"Deployment/{name}"]["spec"]["template"]
+        assert list(pod["metadata"].pop("annotations")) == ["checksum/drain"]
+    if "own" in overlay:
+        (webhook,) = found["ValidatingWebhookConfiguration/graceful-drain"]["webhooks"]
+        assert base64.b64decode(webhook["clientConfig"].pop("caBundle")).decode() == PEM
+    assert found == expected
+
+
+def test_metacontroller_keeps_its_empty_preference(shell: Shell) -> None:
+    found = render(shell, {"metacontroller": {"install": True}})
+    pod = found["StatefulSet/metacontroller"]["spec"]["template"]["spec"]
+    assert pod["affinity"] == metacontroller_affinity()
+
+
+@pytest.mark.parametrize(
+    ("strategy", "may_evict"),
+    [({}, False), ({"strategy": "Recreate"}, False), ({"strategy": "MoveFirst"}, True)],
+)
+def test_a_policy_with_move_first_brings_the_permission_to_evict(
+    shell: Shell, strategy: dict[str, str], may_evict: bool
+) -> None:
+    spec: dict[str, Any] = {"nodePoolSelector": {}, "maintenanceWindows": []}
+    # `helm upgrade --reuse-values` from an older release leaves moveFirst unset.
+    found = render(shell, {"moveFirst": None, "policies": {"a": spec | strategy, "b": spec}})
+    assert (f"ClusterRoleBinding/{names.EVICTION_ROLE}" in found) is may_evict
+
+
+def test_holds_and_notifications_render_what_the_guides_overlay_renders(shell: Shell) -> None:
+    (overlay,) = blocks("docs/guides/on-call.md", "yaml", "Without Helm")
+    script = "mkdir on-call; cat >on-call/kustomization.yaml; kubectl kustomize on-call"
+    expected = by_name(shell.run(script, overlay))
+    values = {
+        "prometheus": {"url": "http://prometheus-operated.monitoring.svc:9090"},
+        "notifications": {**ON, "clusterName": "prod-eu"},
+    }
+    found = render(shell, values)
+    for name in (name for name in {*expected, *found} if name.startswith(("Net", "Deployment"))):
+        assert found[name] == expected[name]
+
+
+@pytest.mark.parametrize(
+    ("values", "ports"),
+    [
+        ({"prometheus": {"url": "http://thanos.monitoring.svc:10902/x:1"}}, [9090, 10902]),
+        ({"prometheus": {"url": "https://[::1]", "ports": [8481]}}, [8481, 443]),
+        ({"prometheus": {"url": "http://prometheus", "ports": None}}, [9090, 80]),
+        ({"notifications": {**ON, "clusterName": "a", "ports": [25]}}, [25]),
+    ],
+)
+def test_the_network_policy_allows_the_configured_ports(
+    shell: Shell, values: dict[str, Any], ports: list[int]
+) -> None:
+    (rule,) = render(shell, values)[f"NetworkPolicy/noderotation-{next(iter(values))}"]["spec"][
+        "egress"
+    ]
+    assert rule == {"ports": [{"port": port, "protocol": "TCP"} for port in ports]}
+
+
+@pytest.mark.parametrize(
+    ("values", "message"),
+    [
+        ({"prometheus": {"url": "https://me:s3cret@example.com"}}, "without credentials"),
+        ({"notifications": ON}, "notifications.clusterName is empty"),
+    ],
+)
+def test_unusable_values_for_on_call_are_refused(
+    shell: Shell, values: dict[str, Any], message: str
+) -> None:
+    with pytest.raises(Failed, match=message) as failure:
+        render(shell, values)
+    assert "s3cret" not in str(failure.value)
+
+
+def test_a_generated_certificate_is_installed_like_ones_own(shell: Shell) -> None:
+    values = {"token": {"create": False}}
+    found = render(shell, {**values, "drain": {**ON, "certificate": "generated"}})
+    files = found.pop("Secret/noderotation-eviction-tls")["data"]
+    assert files.keys() == {"ca.crt", "tls.crt", "tls.key"}
+    own = {**ON, "certificate": "own", "caBundle": base64.b64decode(files["ca.crt"]).decode()}
+    assert found == render(shell, {**values, "drain": own})
+
+
+def test_without_secret_access_no_controller_object_refers_to_the_token(shell: Shell) -> None:
+    overlay = {
+        "resources": ["../manifests", "../manifests/overlays/drain-cert-manager"],
+        "components": ["../manifests/overlays/without-secret-access"],
+    }
+    script = "mkdir -p bare; cat >bare/kustomization.yaml; kubectl kustomize bare"
+    expected = by_name(shell.run(script, yaml.safe_dump(overlay)))
+    found = render(shell, {"drain": ON, "metacontroller": {"readsSecrets": False}})
+    controllers = [name for name in found if "Controller/" in name]
+    assert len(controllers) == 3
+    for name in controllers:
+        assert found[name] == expected[name]
+        assert "secretRef" not in yaml.safe_dump(found[name])
+
+
+def test_its_package_stands_alone(shell: Shell, tmp_path: Path) -> None:
+    shell.run(f"helm package {CHART} --destination {tmp_path}")
+    values = {"drain": ON, "monitoring": ON, "token": {"create": False}}
+    assert render(shell, values, f"{tmp_path}/noderotation-{VERSION}.tgz") == render(shell, values)
+
+
+def test_values_reach_both_servers(shell: Shell) -> None:
+    placing = {
+        "priorityClassName": "high",
+        "nodeSelector": {"kubernetes.io/os": "linux", "role": "system"},
+        "tolerations": [{"operator": "Exists"}],
+        "imagePullSecrets": [{"name": "mine"}],
+    }
+    own = {"resources": {"limits": {"memory": "3Gi"}}, "env": {"NODEROTATION_BODY_LIMIT": 8000000}}
+    found = render(
+        shell,
+        {
+            **placing,
+            **own,
+            "replicas": 3,
+            "drain": {**ON, **own, "replicas": 0},
+            "image": {"repository": "example.com:5000/ours", "tag": "7", "pullPolicy": "Always"},
+            "podAnnotations": {"a": "{{ b }}"},
+            "affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": []}},
+        },
+    )
+    for name, replicas in ((HOOKS, 3), (EVICTION, 0)):
+        spec = found[f"Deployment/{name}"]["spec"]
+        metadata, pod = spec["template"]["metadata"], spec["template"]["spec"]
+        (container,) = pod["containers"]
+        assert spec["replicas"] == replicas
+        assert metadata["labels"]["app.kubernetes.io/version"] == VERSION
+        assert metadata["annotations"]["a"] == "{{ b }}"
+        assert {key: pod[key] for key in placing} == placing
+        assert pod["affinity"].keys() == {"nodeAffinity", "podAntiAffinity"}
+        assert container["image"] == "example.com:5000/ours:7"
+        assert container["imagePullPolicy"] == "Always"
+        assert container["resources"]["limits"] == {"memory": "3Gi"}
+        assert {"name": "NODEROTATION_BODY_LIMIT", "value": "8000000"} in container["env"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "thing", "shown"),
+    [
+        ("suspend=true", f"Deployment/{HOOKS}", "'NODEROTATION_SUSPEND', 'value': 'true'"),
+        ("placeholderImage=idle:1", f"Deployment/{HOOKS}", "_IMAGE', 'value': 'idle:1'"),
+        (
+            "placeholderLabels.team=a",
+            f"Deployment/{HOOKS}",
+            """_LABELS', 'value': '{"team":"a"}'""",
+        ),
+        (f"image.digest=sha256:{'0' * 64}", f"Deployment/{HOOKS}", f"'{HOOKS}@sha256:000"),
+        ("metacontroller.namespace=x", f"NetworkPolicy/{HOOKS}", "metadata.name': 'x'"),
+        ("drain.rolloutTimeout=20m", "ConfigMap/noderotation-drain", "'rolloutTimeout': '20m'"),
+        ("drain.protectLastReplica=true", "ConfigMap/noderotation-drain", "LastReplica': 'true'"),
+        ("monitoring.labels.release=x", "ServiceMonitor/noderotation", "'release': 'x'"),
+        ("monitoring.prometheus.name=x", "NetworkPolicy/noderotation-metrics", "io/name': 'x'"),
+    ],
+)
+def test_a_value_reaches_its_object(shell: Shell, setting: str, thing: str, shown: str) -> None:
+    assert shown in str(
+        render(shell, {"drain": ON, "monitoring": ON}, f"{CHART} --set {setting}")[thing]
+    )
+
+
+@pytest.mark.parametrize("certificate", ["cert-manager", "own"])
+def test_webhook_annotations_are_added_to_the_charts_own(shell: Shell, certificate: str) -> None:
+    drain = {**ON, "certificate": certificate, "caBundle": PEM}
+
+    def annotations(added: dict[str, str]) -> Any:
+        found = render(shell, {"drain": {**drain, "webhookAnnotations": added}})
+        return found["ValidatingWebhookConfiguration/graceful-drain"]["metadata"]["annotations"]
+
+    shipped = annotations({})
+    assert shipped["admissions.enforcer/disabled"] == "true"
+    for added in ({"example.com/team": "platform"}, {"admissions.enforcer/disabled": "false"}):
+        assert annotations(added) == shipped | added
+
+
+def without_generated_data(found: dict[str, Any]) -> dict[str, Any]:
+    """Return the objects without the token and the certificate, which differ in every rendering."""
+    for one in found.values():
+        if one["kind"] == "Secret":
+            del one["data"]
+    found[WEBHOOK]["webhooks"][0]["clientConfig"].pop("caBundle", None)
+    return found
+
+
+def pod_templates(found: dict[str, Any]) -> list[Any]:
+    return [found[f"Deployment/{name}"]["spec"]["template"] for name in (HOOKS, EVICTION)]
+
+
+@pytest.mark.parametrize("certificate", ["cert-manager", "generated"])
+def test_common_labels_reach_every_object_and_pod_but_no_selector(
+    shell: Shell, certificate: str
+) -> None:
+    labels = {"example.com/team": "platform", "cost-center": "4711", "audited": "true", "empty": ""}
+    values = {**EVERYTHING, "drain": {**EVERYTHING["drain"], "certificate": certificate}}
+    expected = without_generated_data(render(shell, values))
+    assert {"Secret/noderotation-hook-token", "RotationPolicy/api"} <= expected.keys()
+    for one in (*expected.values(), *pod_templates(expected)):
+        one["metadata"].setdefault("labels", {}).update(labels)
+    assert without_generated_data(render(shell, {**values, "commonLabels": labels})) == expected
+
+
+def test_pod_labels_reach_only_the_pods_of_both_servers(shell: Shell) -> None:
+    labels = {"sidecar.istio.io/inject": "false"}
+    expected = without_generated_data(render(shell, EVERYTHING))
+    for pod in pod_templates(expected):
+        pod["metadata"]["labels"].update(labels)
+    assert without_generated_data(render(shell, {**EVERYTHING, "podLabels": labels})) == expected
+
+
+def test_specific_labels_take_precedence_over_common_labels(shell: Shell) -> None:
+    found = render(
+        shell,
+        {
+            "drain": ON,
+            "commonLabels": {"team": "common"},
+            "podLabels": {"team": ""},
+            "monitoring": {**ON, "labels": {"team": "monitoring"}},
+        },
+    )
+    assert [pod["metadata"]["labels"]["team"] for pod in pod_templates(found)] == ["", ""]
+    assert found["ServiceMonitor/noderotation"]["metadata"]["labels"]["team"] == "monitoring"
+    assert found[f"Deployment/{HOOKS}"]["metadata"]["labels"]["team"] == "common"
+
+
+@pytest.mark.parametrize("value", ["commonLabels", "podLabels"])
+def test_labels_that_something_relies_on_are_refused(shell: Shell, value: str) -> None:
+    keys = {
+        "app.kubernetes.io/managed-by",
+        "pod-template-hash",
+        NAMESPACE_NAME,
+        "rbac.authorization.k8s.io/aggregate-to-view",
+        "metacontroller.k8s.io/decorator-controller",
+        names.NODEPOOL_LABEL,
+        names.SURGE_FOR,
+    }
+    found = render(shell, EVERYTHING)
+    for one in (*found.values(), *pod_templates(found)):
+        keys.update(one["metadata"].get("labels", {}))
+    for key in sorted(keys):
+        message = f'{value} has the reserved key "{key}" with the value "mine". Remove that key'
+        with pytest.raises(Failed, match=re.escape(message)):
+            render(shell, {value: {key: "mine"}})
+
+
+@pytest.mark.parametrize("value", ["commonLabels", "podLabels", "placeholderLabels"])
+@pytest.mark.parametrize(
+    ("labels", "message"),
+    [
+        ({"my team": "a"}, 'has the invalid key "my team"'),
+        ({"team": "a b"}, 'gives team the invalid value "a b"'),
+        ({"app.kubernetes.io/name": "a"}, "has the reserved key"),
+    ],
+)
+def test_all_values_with_labels_are_checked(
+    shell: Shell, value: str, labels: dict[str, str], message: str
+) -> None:
+    with pytest.raises(Failed, match=f"{value} {message}"):
+        render(shell, {value: labels})
+
+
+def test_placeholders_may_have_keys_that_are_reserved_only_elsewhere(shell: Shell) -> None:
+    values = {
+        "placeholderLabels": {"app.kubernetes.io/version": "1"},
+        "placeholderAnnotations": {"app.kubernetes.io/name": "any text"},
+    }
+    assert "any text" in str(render(shell, values)[f"Deployment/{HOOKS}"])
+
+
+def test_a_spread_constraint_without_a_selector_gets_the_servers_own(shell: Shell) -> None:
+    with_selector = [
+        {**SPREAD, "topologyKey": "rack", "labelSelector": {"matchLabels": {"team": "a"}}},
+        {**SPREAD, "topologyKey": "row", "labelSelector": {}},
+    ]
+    values = {
+        "drain": ON,
+        "podLabels": {"team": "a"},
+        "topologySpreadConstraints": [SPREAD, *with_selector],
+    }
+    found = render(shell, values)
+    for name in (HOOKS, EVICTION):
+        spec = found[f"Deployment/{name}"]["spec"]
+        expected = [{**SPREAD, "labelSelector": spec["selector"]}, *with_selector]
+        assert spec["template"]["spec"]["topologySpreadConstraints"] == expected
+
+
+def by_namespace_name(operator: str, *values: str) -> dict[str, Any]:
+    return {
+        "matchExpressions": [{"key": NAMESPACE_NAME, "operator": operator, "values": [*values]}]
+    }
+
+
+@pytest.mark.parametrize(
+    ("given", "covered"),
+    [
+        ({}, {"shop", "batch"}),
+        ({"matchLabels": {}, "matchExpressions": []}, {"shop", "batch"}),
+        ({"matchLabels": {"drain": "on"}}, {"shop"}),
+        ({"matchLabels": {NAMESPACE_NAME: "kube-system"}}, set()),
+        (by_namespace_name("Exists"), {"shop", "batch"}),
+        (by_namespace_name("NotIn", "shop"), {"batch"}),
+        (by_namespace_name("In", "batch", "kube-system", SYSTEM), {"batch"}),
+        ({"matchLabels": {"drain": "on"}, **by_namespace_name("NotIn", "shop")}, set()),
+    ],
+)
+def test_the_namespace_selector_only_narrows_the_webhook(
+    shell: Shell, given: dict[str, Any], covered: set[str]
+) -> None:
+    expected = without_generated_data(render(shell, {"drain": ON}))
+    found = without_generated_data(render(shell, {"drain": {**ON, "namespaceSelector": given}}))
+    # `noderotation plan` reads the selector with the same function.
+    selector = parse_namespace_selector(found.pop(WEBHOOK))
+    assert selector is not None
+    drain_labels = {"shop": "on", "batch": "off", "kube-system": "on", SYSTEM: "on"}
+    for namespace, label in drain_labels.items():
+        labels = {NAMESPACE_NAME: namespace, "drain": label}
+        assert matches(selector, labels) is (namespace in covered), namespace
+    del expected[WEBHOOK]
+    assert found == expected
+
+
+def test_values_that_an_older_release_lacks_may_be_missing(shell: Shell) -> None:
+    # Helm removes a value that is null, which is the state after `helm upgrade --reuse-values`.
+    missing = {
+        **EVERYTHING,
+        "commonLabels": None,
+        "podLabels": None,
+        "topologySpreadConstraints": None,
+        "drain": {**EVERYTHING["drain"], "namespaceSelector": None},
+    }
+    expected = without_generated_data(render(shell, EVERYTHING))
+    assert without_generated_data(render(shell, missing)) == expected
+
+
+def test_host_network_moves_only_the_webhook_to_the_host_ports(shell: Shell) -> None:
+    drain: dict[str, Any] = {**ON, "hostPorts": {"webhook": 9443, "metrics": 9480}}
+    before = render(shell, {"drain": drain, "monitoring": ON, "token": {"create": False}})
+    drain["hostNetwork"] = True
+    found = render(shell, {"drain": drain, "monitoring": ON, "token": {"create": False}})
+    changed = [found[name] for name in sorted(found) if found[name] != before[name]]
+    deployment, namespace, webhook_policy, metrics_policy = changed
+    assert deployment["metadata"]["name"] == EVICTION
+    assert deployment["spec"]["strategy"]["rollingUpdate"] == {"maxSurge": 0, "maxUnavailable": 1}
+    pod = deployment["spec"]["template"]["spec"]
+    assert (pod["hostNetwork"], pod["dnsPolicy"]) == (True, "ClusterFirstWithHostNet")
+    (container,) = pod["containers"]
+    assert {"name": "NODEROTATION_BIND", "value": ":9443,:9480"} in container["env"]
+    ports = {one["name"]: (one["containerPort"], one["hostPort"]) for one in container["ports"]}
+    assert ports == {"webhook": (9443, 9443), "http": (9480, 9480)}
+    assert {one["targetPort"] for one in found[f"Service/{EVICTION}"]["spec"]["ports"]} == {*ports}
+    labels = namespace["metadata"]["labels"]
+    assert labels["pod-security.kubernetes.io/enforce"] == "privileged"
+    assert labels["pod-security.kubernetes.io/audit"] == "restricted"
+    for policy, allowed in ((webhook_policy, [9443]), (metrics_policy, [8080, 9480])):
+        assert [one["port"] for one in policy["spec"]["ingress"][0]["ports"]] == allowed
+
+
+def test_host_network_changes_nothing_without_the_graceful_drain(shell: Shell) -> None:
+    values = {"monitoring": ON, "token": {"create": False}}
+    assert render(shell, {**values, "drain": {"hostNetwork": True}}) == render(shell, values)
+
+
+def test_the_history_and_the_maximum_node_age_can_be_set(shell: Shell) -> None:
+    history = {"enabled": False, "maxAge": "90d", "maxRecords": 20000}
+    found = render(shell, {"history": history, "monitoring": {**ON, "maxNodeAgeDays": 21}})
+    (container,) = found[f"Deployment/{HOOKS}"]["spec"]["template"]["spec"]["containers"]
+    assert {one["name"]: one["value"] for one in container["env"] if "HISTORY" in one["name"]} == {
+        "NODEROTATION_HISTORY": "false",
+        "NODEROTATION_HISTORY_MAX_AGE": "90d",
+        "NODEROTATION_HISTORY_MAX_RECORDS": "20000",
+    }
+    assert "age_seconds) > 21 * 24 * 3600" in str(found["PrometheusRule/noderotation"])
+
+
+def test_what_others_bring_is_left_out(shell: Shell) -> None:
+    without = "--set crd.install=false,token.create=false,networkPolicy.enabled=false"
+    gone = render(shell, {}).keys() - render(shell, {}, f"{CHART} -n {SYSTEM} {without}").keys()
+    kinds = {name.split("/")[0] for name in gone}
+    assert kinds == {"Namespace", "CustomResourceDefinition", "Secret", "NetworkPolicy"}
+
+
+@pytest.mark.parametrize(
+    ("values", "said"),
+    [
+        ({"replica": 3}, "replica"),
+        ({"image": {"repository": "example.com/ours:1"}}, "repository"),
+        ({"drain": {"rolloutTimeout": "10"}}, "rolloutTimeout"),
+        ({"drain": {**ON, "rolloutTimeout": "24h1s"}}, "at most 24h"),
+        ({"drain": {**ON, "rolloutTimeout": "0s"}}, "a positive duration"),
+        ({"drain": {**ON, "certificate": "own"}}, "--set-file drain.caBundle"),
+        ({"drain": {**ON_HOST, "hostPorts": {"metrics": 8443}}}, "are both 8443"),
+        ({"drain": {**ON_HOST, "hostPorts": {"webhook": 443}}}, "webhook"),
+        ({"drain": {**ON_HOST, "env": {"NODEROTATION_BIND": ":1"}}}, "set drain.hostPorts"),
+        ({"policies": {"api": {"spec": {}}}}, "nodePoolSelector"),
+        ({"commonLabels": {"audited": True}}, "audited"),
+        ({"topologySpreadConstraints": [{"topologyKey": "rack"}]}, "maxSkew"),
+        ({"drain": {"namespaceSelector": {"team": "shop"}}}, "team"),
+        ({"drain": {"namespaceSelector": by_namespace_name("Is", "shop")}}, "operator"),
+        ({"drain": {"namespaceSelector": by_namespace_name("In")}}, "matchExpressions.0.values"),
+        (
+            {"drain": {"namespaceSelector": by_namespace_name("Exists", "a")}},
+            "matchExpressions.0.values",
+        ),
+    ],
+)
+def test_bad_values_are_refused(shell: Shell, values: dict[str, Any], said: str) -> None:
+    with pytest.raises(Failed, match=said):
+        render(shell, values)
+
+
+def test_recommended_stands_for_four_values(shell: Shell) -> None:
+    fixed = {"token": {"create": False}}
+    parts = {"moveFirst": ON, "manageBudgets": ON, "detachPods": ON}
+    parts["drain"] = {**ON, "protectLastReplica": True}
+    assert render(shell, fixed | {"recommended": True}) == render(shell, fixed | parts)
+
+
+def test_without_a_cluster_metacontroller_needs_no_hooks_and_its_crds_are_never_pruned(
+    shell: Shell,
+) -> None:
+    found = render(shell, {"metacontroller": {"install": True, "namespace": "engine"}})
+    assert "helm.sh/hook" not in str(found)
+    crds = [each for name, each in found.items() if name.endswith(".metacontroller.k8s.io")]
+    ours = found["CustomResourceDefinition/rotationpolicies.noderotation.io"]
+    assert len(crds) == 3
+    for crd in crds:
+        assert crd["metadata"]["annotations"].items() >= ours["metadata"]["annotations"].items()
+    assert found["StatefulSet/metacontroller"]["metadata"]["namespace"] == "engine"
+    for kind in ("RoleBinding", "ClusterRoleBinding"):
+        assert found[f"{kind}/noderotation-metacontroller"]["subjects"][0]["namespace"] == "engine"
+
+
+def test_the_chart_and_the_kustomization_install_the_same_metacontroller(shell: Shell) -> None:
+    found = render(shell, {"metacontroller": {"install": True}})
+    (container,) = found["StatefulSet/metacontroller"]["spec"]["template"]["spec"]["containers"]
+    text = shell.run("cat prerequisites/metacontroller/kustomization.yaml")
+    assert f"?ref={container['image'].partition(':')[2]}\n" in text
+    assert container["args"] == re.findall(r"value: (--.*)", text)
+
+
+def test_every_alert_links_to_the_users_copy_of_the_runbook(shell: Shell) -> None:
+    address = "https://git.example.com/noderotation/docs/runbook.md"
+    found = render(shell, {"monitoring": {**ON, "runbookUrl": address}})
+    (rules,) = (each for each in found.values() if each["kind"] == "PrometheusRule")
+    alerts = [e for group in rules["spec"]["groups"] for e in group["rules"] if "alert" in e]
+    assert alerts
+    for alert in alerts:
+        assert alert["annotations"]["runbook_url"] == f"{address}#{alert['alert'].lower()}"
+    with pytest.raises(Failed, match='runbookUrl is "wiki/runbook"'):
+        render(shell, {"monitoring": {**ON, "runbookUrl": "wiki/runbook"}})

@@ -1,0 +1,13 @@
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from tests.support.scenarios.managed_budgets import Managed
+
+
+@pytest.fixture
+def stage() -> Iterator[Managed]:
+    with Managed() as made:
+        yield made

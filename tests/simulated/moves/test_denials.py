@@ -1,0 +1,40 @@
+"""A move that stops because an admission webhook denies its evictions quotes that webhook."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+
+import pytest
+from typing_extensions import override
+
+from hooks.cluster import transport
+from tests.support.moves.nights import NEW_IMAGE, evictions, service, with_features
+from tests.support.twin.clusters import MINUTE
+from tests.support.twin.playing import TwinStage, play
+
+pytestmark = pytest.mark.long
+
+
+@pytest.mark.parametrize(
+    ("status", "message"),
+    [
+        (400, 'admission webhook "guard.example.com" denied the request: a backup is running'),
+        (429, 'admission webhook "guard.example.com" denied the request: try again'),
+        (500, 'failed calling webhook "guard.example.com": connection refused'),
+    ],
+)
+def test_the_warning_quotes_the_webhook(status: int, message: str) -> None:
+    class Denying(TwinStage):
+        @override
+        def call_api(self, request: transport.Request) -> transport.Response:
+            if "/namespaces/web/" in request.url and "/eviction" in request.url:
+                return transport.Response(status, {}, json.dumps({"message": message}).encode())
+            return super().call_api(request)
+
+    cluster = with_features(rotateDrifted=True)
+    cluster = replace(cluster, arrivals=(service("web", 2), NEW_IMAGE), duration=85 * MINUTE)
+    run = play(cluster, make_stage=Denying)
+    (warning,) = run.messages("RotationFailed")
+    assert message in warning
+    assert evictions(run) == []

@@ -1,0 +1,91 @@
+"""Tests the tables of ``make twin``, and its saved results."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from math import inf
+from pathlib import Path
+
+from click.testing import CliRunner
+
+from tests.support.twin.__main__ import main
+from tests.support.twin.clusters import Group, Setup
+from tests.support.twin.measures import OUTAGE, OVER_MAX_AGE
+from tests.support.twin.report import (
+    clusters_table,
+    has_a_workload_worse_off,
+    headlines,
+    medians_table,
+    sums_table,
+)
+from tests.support.twin.results import Result
+from tests.support.twin.standstill import ALL_PATCHED, COMMANDS, PAGES
+
+
+def result(seed: int, *hours: int, breaches: tuple[str, ...] = ()) -> Result:
+    """Return a cluster whose only workload has so many hours of outage in the three runs."""
+    seconds = {setup.value: 3600 * each for setup, each in zip(Setup, hours, strict=True)}
+    return Result(
+        seed=seed,
+        group=Group.INCIDENTS.value,
+        arrivals=["web"],
+        pools=1,
+        nodes=2,
+        requested_share=0.5,
+        windows_a_week=2,
+        default_consolidation=True,
+        breaches=list(breaches),
+        measures={setup: {OUTAGE: each, PAGES: 0, COMMANDS: 0} for setup, each in seconds.items()},
+        harm={setup: {"web": {OUTAGE: each}} for setup, each in seconds.items()},
+    )
+
+
+def test_the_table_shows_that_one_cluster_decides_a_sum() -> None:
+    results = [result(1, 2, 1, 2), result(2, 2, 1, 3), result(3, 0, 100, 0)]
+    assert "| Seconds of outage | 7,200 | 3,600 | 1, 2 | 7,200 | 1, 0 |" in medians_table(results)
+    assert "| Over an hour of outage | 2 | 1 | 2 |" in clusters_table(results)
+    assert "| Hours of outage | 4 | 102 | 5 |" in sums_table(results)
+
+
+def test_an_unfinished_rollout_counts_and_a_cluster_without_a_new_image_does_not() -> None:
+    plain = result(1, 0, 0, 0)
+    hours = zip(Setup, (inf, 1.2, 14), strict=True)
+    stalled = replace(plain, measures={setup.value: {ALL_PATCHED: each} for setup, each in hours})
+    results = [plain, plain, stalled]
+    assert f"| {ALL_PATCHED} | never | 1.2 | 0, 1 | 14 | 0, 1 |" in medians_table(results)
+    assert "| A node that never got the new image | 1 | 0 | 0 |" in clusters_table(results)
+
+
+def test_a_workload_is_compared_with_each_opponent() -> None:
+    assert has_a_workload_worse_off(result(1, 2, 1, 2), Setup.ALONE)
+    assert not has_a_workload_worse_off(result(1, 2, 1, 2), Setup.TUNED)
+
+
+def test_the_headlines_name_the_seeds_behind_each_figure() -> None:
+    troubled = replace(result(2, 2, 1, 1), follows_status=True, starts_outside_windows=3)
+    troubled.measures[Setup.NODEROTATION.value] |= {PAGES: 2, COMMANDS: 4, OVER_MAX_AGE: 1200}
+    nightly = replace(result(1, 0, 0, 0), windows_a_week=7, hours_to_patch=50)
+    assert list(headlines([nightly, replace(troubled, hours_to_patch=300)])) == [
+        "Rotations outside a window that no user requested: 3, in 1 of 2 clusters: [2]",
+        "Healthy Pods that they stopped: 0, in 0 of 2 clusters: []",
+        "Pages: 2, in 1 of 2 clusters: [2]",
+        "Longest time to patch a movable node with nightly windows: 50.0 hours, in seed 1",
+        "Node-hours over maxAge: 1,200",
+        "A workload is worse off than with Stock Karpenter in 1 of 2 clusters: [2]",
+        "A command is needed in 1 of 2 clusters: [2]",
+        "Where the administrator does only what a page or status says:",
+        "  A workload is worse off in 1 of 1 clusters: [2]",
+        "  A command is needed in 1 of 1 clusters: [2]",
+    ]
+
+
+def test_saved_results_are_judged_again_and_a_rerun_replaces_its_seed(tmp_path: Path) -> None:
+    first, rerun = tmp_path / "first.jsonl", tmp_path / "rerun.jsonl"
+    first.write_text(result(9001, 5, 1, 1, breaches=("lost: a volume",)).to_line())
+    rerun.write_text(result(9001, 0, 1, 1).to_line())
+    failed = CliRunner().invoke(main, [f"--read={first}"])
+    assert failed.exit_code == 1
+    assert "seed 9001: lost: a volume" in failed.output
+    passed = CliRunner().invoke(main, [f"--read={first}", f"--read={rerun}"])
+    assert passed.exit_code == 0
+    assert "| Hours of outage | 0 | 1 | 1 |" in passed.output

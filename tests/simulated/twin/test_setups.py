@@ -1,0 +1,167 @@
+"""Verifies that the comparison is fair: tuned Karpenter, the administrator, and the large clusters."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from functools import partial
+from statistics import mean
+
+import pytest
+
+from tests.support.twin import catalogue, incidents
+from tests.support.twin.administrator import PATIENCE
+from tests.support.twin.clusters import (
+    DAY,
+    EVERY_DAY,
+    HOUR,
+    MINUTE,
+    MONDAY,
+    Arrival,
+    Cluster,
+    Group,
+    Period,
+    Setup,
+)
+from tests.support.twin.drawing import draw_still_cluster
+from tests.support.twin.measures import (
+    BY_DAY,
+    BY_HAND,
+    EXPIRED,
+    OUTAGE,
+    OVER_MAX_AGE,
+    REPLACED,
+    measure,
+    outages,
+)
+from tests.support.twin.playing import play, play_all
+from tests.support.twin.situations import app, counts, singles
+from tests.support.twin.timeline import Timeline, pool_of
+from tests.support.twin.variants import Variant
+from tests.support.twin.verdict import breaches
+
+pytestmark = pytest.mark.long
+
+BRIEF = Cluster((), duration=6 * DAY, lifetime=4 * DAY, days=EVERY_DAY)
+
+
+def longest_outage(run: Timeline) -> timedelta:
+    return max(end - start for _, (start, end) in outages(run))
+
+
+def test_tuned_karpenter_replaces_each_node_in_a_window_once_in_each_lifetime() -> None:
+    run = play(Cluster(singles(2), duration=29 * DAY), Setup.TUNED)
+    assert counts(run, REPLACED, EXPIRED, BY_DAY) == (4, 0, 0)
+    assert [f"{drain.at:%a %d %H}" for drain in run.drains] == ["Sat 19 01"] * 2 + ["Sat 02 01"] * 2
+
+
+def test_tuned_karpenter_waits_for_the_end_of_an_exclusion() -> None:
+    exclusion = Period(MONDAY + 11 * DAY, MONDAY + 18 * DAY)
+    run = play(Cluster(singles(1), duration=21 * DAY, exclusion=exclusion), Setup.TUNED)
+    assert [f"{drain.at:%a %d %H}" for drain in run.drains] == ["Sat 26 01"]
+
+
+@pytest.mark.parametrize("setup", Setup)
+def test_the_administrator_needs_the_same_time_for_a_bad_image_in_every_run(setup: Setup) -> None:
+    image = app(incidents.bad_image, 3 * DAY, repair=6 * HOUR)
+    run = play(replace(BRIEF, arrivals=[*singles(1), image]), setup)
+    # After the repair, only tuned Karpenter leaves the faulty node to the administrator.
+    by_hand = setup is Setup.TUNED
+    assert abs(longest_outage(run) - (PATIENCE + 6 * HOUR + PATIENCE * by_hand)) < 3 * MINUTE
+    assert counts(run, BY_HAND) == (int(by_hand),)
+
+
+def test_the_administrator_deletes_no_node_that_the_next_window_replaces() -> None:
+    image = app(incidents.bad_image, 2 * DAY, repair=6 * HOUR)
+    run = play(replace(BRIEF, arrivals=[app(catalogue.web), image]))
+    assert run.messages("RotationHalted")
+    assert not run.is_halted(run.cluster.end)
+    assert counts(run, OUTAGE, BY_HAND) == (0, 0)
+
+
+def test_the_administrator_does_not_notice_a_fault_without_an_alarm() -> None:
+    image = app(incidents.bad_image, DAY, repair=HOUR)
+    run = play(replace(BRIEF, arrivals=[app(catalogue.web), image], grace=None), Setup.TUNED)
+    assert counts(run, OUTAGE, BY_HAND) == (0, 0)
+    assert run.bad_nodes
+    assert [life[-1].obj["spec"]["image"] for life in run.lives("KWOKNodeClass")] == ["bad-image"]
+
+
+@pytest.mark.slow
+def test_a_large_cluster_has_ten_to_twenty_nodes_in_two_nodepools() -> None:
+    cluster = draw_still_cluster(14)
+    run = play(replace(cluster, duration=cluster.duration - cluster.lifetime), Setup.ALONE)
+    nodes = run.before("Node", run.cluster.end)
+    assert 10 <= len(nodes) <= 20
+    assert len(set(map(pool_of, nodes))) == 2
+    assert {life[0].obj["spec"]["expireAfter"] for life in run.lives("NodeClaim")} == {"2592000s"}
+
+
+def test_stock_karpenter_rolls_a_new_image_out_at_once() -> None:
+    image = app(incidents.new_image, DAY + 11 * HOUR)
+    run = play(replace(BRIEF, arrivals=[*singles(2), image], duration=2 * DAY), Setup.ALONE)
+    assert [(f"{drain.at:%a %H}", drain.drifted) for drain in run.drains] == [("Tue 11", True)] * 2
+
+
+def test_a_loop_of_consolidations_ends_after_three_attempts() -> None:
+    """The Pods fit on two nodes, unless the scheduler puts the smallest one on the emptier node."""
+    sizes = {"first": ("2800m", 0), "second": ("3300m", 5), "a": ("500m", 15), "b": ("1000m", 20)}
+    arrivals = [
+        Arrival(name, partial(catalogue.single, cpu=cpu), minute * MINUTE)
+        for name, (cpu, minute) in sizes.items()
+    ]
+    run = play(Cluster(arrivals, duration=DAY).with_default_consolidation(), Setup.ALONE)
+    # The loop alternates between two arrangements of the Pods.
+    assert [drain.disruption for drain in run.drains] == ["Underutilized"] * 2 * 3
+
+
+@pytest.mark.parametrize(
+    ("setup", "pauses", "expected"),
+    [
+        (Setup.NODEROTATION, True, True),
+        (Setup.NODEROTATION, False, False),
+        (Setup.ALONE, True, False),
+        (Setup.TUNED, True, False),
+    ],
+)
+def test_only_the_run_with_noderotation_pauses_consolidation(
+    setup: Setup, pauses: bool, expected: bool
+) -> None:
+    image = Arrival("image", incidents.new_image, DAY)
+    cluster = Variant(recommended=True).applied_to(Cluster((*singles(1), image), duration=3 * DAY))
+    cluster = replace(cluster.with_default_consolidation(), pauses_consolidation=pauses)
+    cluster = replace(cluster, features=cluster.features | {"manageBudgets": pauses})
+    (life,) = play(cluster, setup).lives("NodePool")
+    pausing = ["Underutilized" in str(e.obj["spec"]["disruption"].get("budgets")) for e in life]
+    assert (any(pausing), pausing[-1]) == (expected, False)
+
+
+def test_the_groups_have_what_the_docs_say() -> None:
+    clusters = [draw_still_cluster(seed) for seed in range(1, 801)]
+    members = {group: [e for e in clusters if e.group is group] for group in Group}
+    assert 0.7 < mean(each == each.with_default_consolidation() for each in clusters) < 0.8
+    assert all(each.features == {} for each in members[Group.DEFAULT_POLICY])
+    strategies = [each.features["strategy"] for each in members[Group.RANDOM_POLICY]]
+    assert 0.4 < mean(each == "MoveFirst" for each in strategies) < 0.6
+    apps = [
+        each.name for cluster in members[Group.STILL_ORDINARY] for each in cluster.arrivals[:-1]
+    ]
+    assert 0.04 < mean(not name.startswith("seasoned") for name in apps) < 0.07
+
+
+def test_a_run_lasts_until_the_nodes_that_are_past_max_age_have_expired() -> None:
+    pinned = replace(BRIEF, arrivals=[app(catalogue.local_volume)], duration=5 * DAY)
+    cluster = Variant(recommended=True, max_age=True).applied_to(pinned)
+    runs = play_all(replace(cluster, reserve=2 * DAY))
+    assert {run.cluster.end for run in runs.values()} == {MONDAY + 6 * DAY + 21 * HOUR}
+    ours = runs[Setup.NODEROTATION]
+    assert (measure(ours)[EXPIRED], measure(ours)[OVER_MAX_AGE]) == (1, 48)
+    assert measure(runs[Setup.ALONE])[OVER_MAX_AGE] == 0
+
+
+@pytest.mark.parametrize(("suspend", "rules"), [(False, set()), (True, {"overdue", "expired"})])
+def test_the_verdict_notices_a_healthy_node_past_max_age(suspend: bool, rules: set[str]) -> None:
+    healthy = replace(BRIEF, arrivals=singles(1), duration=5 * DAY)
+    cluster = Variant(recommended=True, max_age=True).applied_to(healthy)
+    run = play(replace(cluster, reserve=2 * DAY, features=cluster.features | {"suspend": suspend}))
+    assert {each.partition(":")[0] for each in breaches(run, run)} == rules

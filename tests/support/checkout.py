@@ -1,0 +1,11 @@
+"""The folders and the commits of the checkout that tests read."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+ROOT: Final = Path(__file__).parents[2]
+FIXTURES: Final = ROOT / "tests" / "fixtures"
+PREVIOUS_RELEASE: Final = "73e20ce7"
+"""The commit of release 0.7.0, from which the tests upgrade."""

@@ -1,0 +1,121 @@
+"""Writes down what a release promises: ``python -m tests.support.compatibility.record 1.2.0``.
+
+From then on the tests of compatibility hold every later version to it. Run it in the checkout that is
+released, after ``make test``; look at the difference to the release before, and commit the folder. What has
+been released is never written anew.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+from structlog.testing import capture_logs
+
+from hooks import names
+from tests.support.compatibility import stored
+from tests.support.compatibility.clusters import Cluster, read, text_of
+from tests.support.compatibility.drains import Drain
+from tests.support.compatibility.evictions import denials, evictions
+from tests.support.compatibility.histories import answers, continued, endings, histories
+from tests.support.compatibility.moves import moves, reports
+from tests.support.compatibility.overlays import documented
+from tests.support.compatibility.policies import meaning
+from tests.support.compatibility.releases import RELEASED
+from tests.support.compatibility.rotations import Continuation, idle
+from tests.support.compatibility.safeguards import Guarded, safeguards
+from tests.support.compatibility.surface.everything import PARTS
+from tests.support.compatibility.surface.outputs import shape
+from tests.support.compatibility.surface.telling import TOLD, telling
+from tests.support.protocol.policies import good
+from tests.support.simulator.demo import runs as demo
+
+NOT_STORED: Final = frozenset(
+    {names.WORKLOAD_LABEL, names.AWAIT_LABEL, names.DRAIN_ROLLOUT_TIMEOUT, names.INVENTORY_CHANGE}
+)
+"""The keys that only users or earlier releases write, and that no journey needs."""
+
+
+def main(version: str) -> None:
+    """Write the folder of a version, which must not be there yet."""
+    folder = RELEASED / version
+    folder.mkdir(parents=True)
+    with capture_logs():
+        rotations = _clusters(folder / "rotations.json", stored.rotations())
+        deployments = _clusters(folder / "deployments.json", stored.deployments())
+        guarded = _clusters(folder / "safeguards.json", safeguards())
+        moving = _clusters(folder / "moves.json", moves())
+        history = _clusters(folder / "histories.json", histories())
+        waits = _clusters(folder / "evictions.json", evictions())
+        denied = {title: denials(one) for title, one in waits.items()}
+        records = {
+            "endings": {title: endings(continued(one)) for title, one in history.items()},
+            # In the last but one, the inventory still lists a node that already has its record.
+            "answers": {title: answers(history[title]) for title in [*history][-2:]},
+        }
+        courses = {
+            "rotations": by_course(rotations, lambda one: Continuation(one).to_rest()),
+            "safeguards": by_course(guarded, lambda one: Guarded(one).to_rest()),
+            "deployments": by_course(deployments, lambda one: Drain(one).to_rest()),
+        }
+        policies = {
+            name: {"policy": policy, "means": meaning(policy, idle(rotations))}
+            for name, policy in good().items()
+        }
+    _write(folder / "courses.json", courses)
+    _write(folder / "records.json", records)
+    _write(folder / "denials.json", denied)
+    _write(folder / "policies.json", policies)
+    clusters = {"rotations": rotations, "safeguards": guarded, "deployments": deployments}
+    told = {kind: telling(clusters[kind], tell) for kind, tell in TOLD.items()}
+    _write(folder / "told.json", told)
+    _write(folder / "move_reports.json", reports(moving.values()))
+    overlays = "\n---\n".join(documented())
+    (folder / "overlays.yaml").write_text(f"{overlays}\n", encoding="utf-8")
+    with TemporaryDirectory() as place:
+        _write(folder / "demo.json", shape(demo.run(Path(place), "--output", "json").said))
+    for part, collect in PARTS.items():
+        _write(folder / f"{part}.json", collect(idle(rotations)))
+    if missing := unrecorded_keys(folder):
+        sys.exit(
+            f"No recorded cluster has {', '.join(missing)}. Add a journey that stores each of these to "
+            "tests/support/compatibility/safeguard_journeys.py or moves.py, "
+            f"delete {folder}, and record again."
+        )
+
+
+def unrecorded_keys(folder: Path) -> list[str]:
+    """Return the annotations and labels in ``hooks/names.py`` that no cluster in the folder has."""
+    files = ("rotations", "safeguards", "moves", "deployments", "evictions", "histories")
+    text = "".join((folder / f"{name}.json").read_text(encoding="utf-8") for name in files)
+    constants = {value for value in vars(names).values() if isinstance(value, str)}
+    keys = {value for value in constants if value.startswith((names.PREFIX, names.DRAIN_PREFIX))}
+    keys -= {names.REPORTING_CONTROLLER, *NOT_STORED}
+    return sorted(key for key in keys if f'"{key}' not in text)
+
+
+def by_course(
+    clusters: Mapping[str, Cluster], course: Callable[[Cluster], str]
+) -> dict[str, list[str]]:
+    """The titles of the clusters from which it takes the same turns, by these turns."""
+    found: dict[str, list[str]] = {}
+    for title, cluster in clusters.items():
+        found.setdefault(course(cluster), []).append(title)
+    return found
+
+
+def _clusters(path: Path, clusters: Mapping[str, Cluster]) -> dict[str, Cluster]:
+    path.write_text(text_of(clusters), encoding="utf-8")
+    return read(path)
+
+
+def _write(path: Path, value: object) -> None:
+    path.write_text(json.dumps(value, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,15 @@
+"""The objects by which the forecast recognizes an installed graceful drain."""
+
+from __future__ import annotations
+
+WEBHOOK = {
+    "apiVersion": "admissionregistration.k8s.io/v1",
+    "kind": "ValidatingWebhookConfiguration",
+    "metadata": {"name": "graceful-drain"},
+}
+EVICTION_SERVER = {
+    "apiVersion": "apps/v1",
+    "kind": "Deployment",
+    "metadata": {"name": "noderotation-eviction", "namespace": "node-rotation-system"},
+    "spec": {"selector": {"matchLabels": {"app": "eviction"}}},
+}

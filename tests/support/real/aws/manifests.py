@@ -1,0 +1,64 @@
+"""The objects of an EKS cluster: the guide's example, its policy, and the usual DaemonSets."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+from datetime import datetime
+
+import yaml
+
+from tests.support.real.e2e.api import Object
+from tests.support.real.shipped.shell import blocks
+from tests.support.recommended import RECOMMENDED_SPEC
+from tests.support.scenarios.recommended import recommended_policy
+
+GUIDE = "docs/guides/eks.md"
+DAEMON_REQUESTS = {
+    "aws-node": {"cpu": "50m"},
+    "kube-proxy": {"cpu": "100m"},
+    "ebs-csi-node": {"cpu": "30m", "memory": "120Mi"},
+    "eks-pod-identity-agent": {},
+}
+
+
+def guide_example(kind: str) -> Object:
+    """Return the EC2NodeClass or the NodePool of the EKS guide."""
+    (text,) = blocks(GUIDE, "yaml", "An example NodePool")
+    by_kind: dict[str, Object] = {one["kind"]: one for one in yaml.safe_load_all(text)}
+    return by_kind[kind]
+
+
+def quick_recommended_policy(pool: str, now: datetime) -> Object:
+    """Return the recommended policy with an open window, and with soaks and pauses of seconds."""
+    policy = recommended_policy(pool, now)
+    spec = deepcopy(RECOMMENDED_SPEC)
+    spec["nodePoolSelector"] = policy["spec"]["nodePoolSelector"]
+    spec["maintenanceWindows"] = policy["spec"]["maintenanceWindows"]
+    spec["maxAge"] = "720h"
+    spec["drift"]["soak"] = "10s"
+    spec.setdefault("safety", {})["canarySoak"] = "5s"
+    spec.setdefault("surge", {})["cooldownAfter"] = "0s"
+    return policy | {"spec": spec}
+
+
+def daemon_sets() -> list[Object]:
+    """Return the four DaemonSets that take a Pod slot on every node of a usual EKS cluster."""
+    return [_daemon_set(name, requests) for name, requests in DAEMON_REQUESTS.items()]
+
+
+def _daemon_set(name: str, requests: dict[str, str]) -> Object:
+    labels = {"k8s-app": name}
+    pod = {
+        "priorityClassName": "system-node-critical",
+        "tolerations": [{"operator": "Exists"}],
+        "containers": [{"name": name, "image": name, "resources": {"requests": requests}}],
+    }
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "DaemonSet",
+        "metadata": {"name": name, "namespace": "kube-system"},
+        "spec": {
+            "selector": {"matchLabels": labels},
+            "template": {"metadata": {"labels": labels}, "spec": pod},
+        },
+    }

@@ -1,0 +1,19 @@
+"""The optional FlowSchema, and how many calls the API server has served by it."""
+
+from __future__ import annotations
+
+from hooks import names
+from tests.support.real.e2e.api import Api
+from tests.support.real.e2e.drain.server import OVERLAY
+
+FLOW_SCHEMA = OVERLAY.with_name("drain-flowschema")
+
+
+def dispatched(api: Api) -> float:
+    """Calls in the webhook's own priority level so far."""
+    return sum(
+        float(line.split()[-1])
+        for line in api.kubectl("get", "--raw", "/metrics").splitlines()
+        if line.startswith("apiserver_flowcontrol_dispatched_requests_total{")
+        and f'priority_level="{names.EVICTION_SERVER}"' in line
+    )

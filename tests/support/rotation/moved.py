@@ -1,0 +1,57 @@
+"""Builds watched rotations, and the Pods that they have moved."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from hooks.rotation.health.versions import version_hashes
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.pods import Crash, Pod
+from hooks.rotation.model.records import Revision, VerificationRecord, Watch
+from tests.support.rotation.health_objects import MINUTE, NOW, pod
+
+GOOD, NEW = Revision("ami-good"), Revision("ami-new")
+STARTED = NOW - 40 * MINUTE
+REJECTED = "CreateContainerError: operation not supported"
+NO_REGISTRY = "ErrImagePull: failed to do request: dial tcp: i/o timeout"
+
+
+def moved(name: str, node: str = "new", version: str = "1", **changes: Any) -> Pod:
+    """Return a Pod of a StatefulSet that was created when the watched rotation started."""
+    labels = {"app": name.rpartition("-")[0], "controller-revision-hash": version}
+    defaults: dict[str, Any] = {
+        "created": STARTED,
+        "started": STARTED,
+        "ready_since": STARTED,
+        "labels": labels,
+    }
+    return pod(name, node, **defaults | changes)
+
+
+def stuck(name: str, problem: str = REJECTED, node: str = "new", **changes: Any) -> Pod:
+    """Return a moved Pod whose container has never started."""
+    return moved(name, node, ready=False, phase="Pending", problem=problem, **changes)
+
+
+def crashed(
+    name: str, node: str = "new", *, restarts: int = 2, ran: int = 8, ago: int = 1, **changes: Any
+) -> Pod:
+    """Return a moved Pod that is Ready again after a crash. The times are in minutes."""
+    again = NOW - ago * MINUTE
+    crash = Crash("container app last terminated with OOMKilled", restarts, ran * MINUTE, again)
+    return moved(name, node, last_crash=crash, restarts=restarts, ready_since=again, **changes)
+
+
+def rotation(node: str = "new", **changes: Any) -> VerificationRecord:
+    """Return a watched rotation that moved version 1 of db and web from the good image to the new one."""
+    versions = version_hashes((moved("db-0"), moved("web-0")))
+    move = VerificationRecord(
+        f"before-{node}", STARTED, old=GOOD, new=NEW, successor=node, completed=STARTED
+    )
+    return replace(replace(move, versions=versions, hosts=(node,)), **changes)
+
+
+def watching(*rotations: VerificationRecord, **changes: Any) -> Pool:
+    """Return a NodePool that watches the rotations, or else the usual one."""
+    return Pool("api", "uid", watch=Watch(rotations or (rotation(),)), **changes)

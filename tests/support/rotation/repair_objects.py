@@ -1,0 +1,83 @@
+"""Builds a NodePool whose node ``new`` has become Drifted 20 minutes ago, and the Pods that fail there."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import timedelta
+from typing import Any
+
+from hooks.rotation.context import View
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Budget, Controller, Crash, Pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
+from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
+from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.urgent import Eviction, Repairs
+from tests.support.rotation.health_objects import MINUTE, NOW, app, claim, pod, reader_of
+from tests.support.rotation.observations import observed
+
+HOUR = timedelta(hours=1)
+GOOD, BAD = Revision("good"), Revision("bad")
+POOL = Pool("api", "uid")
+PINNED = NOW - 20 * MINUTE
+NEW = claim("new", NOW - 48 * HOUR, revision=BAD, drifted=True, drifted_at=PINNED)
+SECOND = replace(NEW, name="second", uid="second", node_name="second")
+OLD = claim("old", revision=GOOD, drifted=True, drifted_at=NOW - 50 * HOUR)
+CURRENT = claim("current", revision=GOOD)
+DB, WEB = (Workload("shop", "StatefulSet", name) for name in ("db", "web"))
+HALT = FailedRotations(1, NOW, VerificationRecord("gone", NEW.created, (DB,), GOOD, BAD, "new"))
+
+NIGHTS = Window("UTC", frozenset(range(7)), 60, 300)
+NOW_OPEN = Window("UTC", frozenset(range(7)), 19 * 60, 23 * 60)
+PLAIN = Policy("api", Selector(), (NIGHTS,), rotate_drifted=True, move_first=True)
+POLICY = replace(PLAIN, repairs_outside_windows=True)
+CLOSED_PDB = Budget("db", "shop", app("db"))
+
+
+def stopped(name: str, ago: timedelta = HOUR, node: str = "new", **changes: Any) -> Pod:
+    """Return a Pod that has worked on its node, and is not Ready any more."""
+    times = {"created": NEW.created, "started": NEW.created, "ready_since": NOW - ago}
+    return pod(name, node, ready=False, **times | changes)
+
+
+def stillborn(name: str, ago: timedelta = HOUR, node: str = "new", **changes: Any) -> Pod:
+    """Return a Pod that has never been Ready."""
+    return stopped(name, ago, node, created=NOW - ago, started=NOW - ago, **changes)
+
+
+def crashing(name: str, restarts: int, ran: timedelta = MINUTE) -> Pod:
+    crash = Crash("OOMKilled", restarts, ran, None)
+    return stopped(name, MINUTE, last_crash=crash, restarts=restarts, problem="CrashLoopBackOff")
+
+
+def healthy(name: str, node: str = "current", ago: timedelta = 10 * HOUR) -> Pod:
+    """Return a Pod that was created so long ``ago``, and became Ready within seconds."""
+    at = NOW - ago
+    return pod(name, node, created=at, started=at, ready_since=at + timedelta(seconds=5))
+
+
+def evicted(*evictions: Eviction, pool: Pool = POOL) -> Pool:
+    return replace(pool, repair=Repairs(PINNED, PINNED, frozenset(), frozenset(), evictions))
+
+
+def view_of(
+    pods: Sequence[Pod],
+    pool: Pool = POOL,
+    policy: Policy | InvalidPolicy | None = POLICY,
+    claims: Sequence[Claim] = (NEW, OLD),
+    *,
+    controllers: Mapping[str, Controller] | None = None,
+    closed: Sequence[str] = (),
+    **others: Any,
+) -> View:
+    """Return the view of a NodePool in which each workload wants as many Pods as it has."""
+    owners = [each.controller_name for each in pods if not each.deleting]
+    wanted = {name: Controller(app(name), owners.count(name)) for name in owners}
+    nodes = [Node(each.node_name, owner_claim=each.name, ready=True) for each in claims]
+    others = {"nodes": nodes, "claims": claims, "pools": [pool]} | others
+    reader = reader_of(*pods, wanted=wanted | dict(controllers or {}), **others)
+    obs = observed(NOW, pool, filter(None, [policy]), claims)
+    marked = tuple(replace(e, closed_for=e.owner_claim) for e in nodes if e.name in closed)
+    return View(replace(obs, nodes=marked), reader)

@@ -1,0 +1,34 @@
+"""The application that a test asks."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from hooks import names
+from hooks.app.routes import create_app
+from hooks.settings import read_settings
+from hooks.telemetry.metrics import Metrics
+from tests.support.servers.application import LIMIT, REVIEW, Hook, World
+
+
+@pytest.fixture
+def world(tmp_path: Path) -> World:
+    token = tmp_path / "token"
+    token.write_text("s3cret\n")
+    settings = read_settings(
+        {"NODEROTATION_TOKEN_FILE": str(token), "NODEROTATION_BODY_LIMIT": str(LIMIT)}
+    )
+    hook, metrics = Hook(), Metrics()
+    handlers = {names.SYNC_NODEPOOL: hook, names.CUSTOMIZE_NODEPOOL: hook}
+    app = create_app(
+        settings,
+        handlers,
+        lambda: made.reason,
+        metrics,
+        reviews={REVIEW: hook},
+        clock=lambda: made.now,
+    )
+    made = World(hook, app.test_client(), token, metrics)
+    return made

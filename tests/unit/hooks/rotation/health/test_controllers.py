@@ -1,0 +1,85 @@
+"""Tests which controller a Pod belongs to, and how that controller's Pods are counted."""
+
+from __future__ import annotations
+
+import pytest
+
+from hooks.rotation.health.controllers import Health, read_health, read_pods, workload_of
+from hooks.rotation.model.pods import Controller, Pod
+from hooks.rotation.model.records import Workload
+from tests.support.rotation.health_objects import app, pod, reader_of
+
+DB = Workload("shop", "StatefulSet", "db")
+
+
+@pytest.mark.parametrize(
+    ("member", "expected"),
+    [
+        pytest.param(pod("db-0"), DB, id="StatefulSet"),
+        pytest.param(pod("db-0", controller_kind=""), None, id="bare Pod"),
+        pytest.param(
+            pod("web-5d9c7-x", controller_kind="ReplicaSet", labels={"pod-template-hash": "5d9c7"}),
+            Workload("shop", "Deployment", "web"),
+            id="Deployment",
+        ),
+        pytest.param(
+            pod("web-5d9c7-x", controller_kind="ReplicaSet"),
+            Workload("shop", "ReplicaSet", "web-5d9c7"),
+            id="ReplicaSet without a Deployment",
+        ),
+        pytest.param(
+            pod("report-x", controller_kind="Job"),
+            Workload("shop", "Job", "report", finite=True),
+            id="Job",
+        ),
+        pytest.param(
+            pod(
+                "db-1", controller_kind="Cluster", labels={"cnpg.io/cluster": "db", "role": "main"}
+            ),
+            Workload("shop", "Cluster", "db", labels=(("cnpg.io/cluster", "db"),)),
+            id="custom controller that labels Pods with its name",
+        ),
+        pytest.param(
+            pod("db-1", foreign_controller=True, labels={"app": "mysql", "role": "main"}),
+            Workload("shop", "StatefulSet", "db", labels=(("app", "mysql"),)),
+            id="StatefulSet of another API group",
+        ),
+    ],
+)
+def test_the_workload_of_a_pod(member: Pod, expected: Workload | None) -> None:
+    assert workload_of(member) == expected
+
+
+def test_terminating_pods_and_pods_of_other_controllers_are_not_counted() -> None:
+    pods = pod("db-0"), pod("db-1", ready=False), pod("db-2", deleting=True)
+    reader = reader_of(*pods, pod("backup-0", labels={"app": "db"}), wanted={"db": 3})
+    assert read_health(reader, DB) == Health(3, 1, 1)
+
+
+def test_the_pods_of_a_small_workload_overrule_its_status() -> None:
+    reader = reader_of(pod("db-0"), wanted={"db": Controller(app("db"), 50, 50)})
+    assert read_health(reader, DB) == Health(50, 1, 0)
+
+
+def test_a_large_workload_is_judged_by_its_status() -> None:
+    reader = reader_of(pod("db-0"), wanted={"db": Controller(app("db"), 51, 49, 2)})
+    assert read_health(reader, DB) == Health(51, 49, 2)
+
+
+def test_the_status_is_used_if_the_selector_matches_too_many_pods() -> None:
+    pods = (pod(f"other-{n}", labels={"app": "db"}) for n in range(500))
+    reader = reader_of(*pods, wanted={"db": Controller(app("db"), 3, 2, 1)})
+    assert read_health(reader, DB) == Health(3, 2, 1)
+
+
+def test_a_deleted_workload_wants_and_has_no_pods() -> None:
+    reader = reader_of(pod("db-0"))
+    assert (read_health(reader, DB), read_pods(reader, DB)) == (Health(0), [])
+
+
+def test_the_size_of_a_custom_workload_is_its_number_of_pods() -> None:
+    pods = (pod(f"db-{n}", ready=n > 0, controller_kind="Cluster") for n in range(3))
+    health = read_health(
+        reader_of(*pods), Workload("shop", "Cluster", "db", labels=(("app", "db"),))
+    )
+    assert (health, health.size) == (Health(None, 2, 1), 3)

@@ -1,0 +1,35 @@
+"""The example output on the page about the plan is what the commands print."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from click.testing import CliRunner
+
+from noderotation.commands.main import group
+from tests.support.checkout import ROOT
+
+
+def test_every_line_of_example_output_is_printed() -> None:
+    fleet = [str(ROOT / "examples" / "trouble"), "--at", "2026-11-02T16:00:00Z"]
+    commands = (["plan", *fleet, "--for", "8d", "--all"], ["status", "-f", *fleet])
+    printed = {
+        line for words in commands for line in CliRunner().invoke(group, words).stdout.splitlines()
+    }
+    blocks = (ROOT / "docs" / "guides/plan.md").read_text().split("```")[1::2]
+    shown = [line for block in blocks if block.startswith("\n") for line in block.splitlines()]
+    assert len(shown) >= 20
+    assert [line for line in shown if line not in printed] == []
+
+
+def test_each_example_answer_is_printed_by_the_command_above_it(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    page = (ROOT / "docs" / "guides/questions.md").read_text()
+    examples = re.findall(r"```sh\nnoderotation (.*)\n```\n\n```\n((?:.*\n)+?)```", page)
+    assert len(examples) == 6
+    for command, shown in examples:
+        words = [str(ROOT / w) if w.startswith("examples/") else w for w in command.split()]
+        assert shown in CliRunner().invoke(group, [*words, "--at", "2026-11-02T16:00:00Z"]).stdout
