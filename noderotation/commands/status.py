@@ -34,6 +34,7 @@ from noderotation.forecast.model.plan.linked_pools import linked_pools
 from noderotation.forecast.model.plan.plan import initial_states_of
 from noderotation.forecast.model.status.pool_status import PoolStatusReport, pool_status_of
 from noderotation.forecast.model.status.present_status import expires_soon, present_status_of
+from noderotation.forecast.new_node_notes import new_node_notes
 from noderotation.forecast.set_up_notes import set_up_notes
 from noderotation.forecast.status_report import StatusReport
 from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
@@ -133,6 +134,7 @@ def _read_status(source: Source, assumed: Assumptions, pool_name: str | None) ->
     drift = _drift_outlooks(fleet, shown, now, assumed)
     gaps = protection_gaps(shown, fleet.policies, now)
     notes = [note for note in loaded.inputs.notes if note.topic != "not running"]
+    notes += new_node_notes(fleet, shown, now)
     report = StatusReport(now, pools, drift, gaps, [*set_up_notes(fleet, shown, now), *notes])
     return report.during(standstill_of(loaded.heartbeat, source.named_time()), shown)
 
@@ -160,8 +162,9 @@ def _read_one_status(
             linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
             pools = status_among(linked) if linked != {name} else pools
         drift = reader.answer(lambda fleet: _drift_outlooks(fleet, (pool,), now, assumed))
+        unready = reader.answer(lambda fleet: list(new_node_notes(fleet, (pool,), now)))
     set_up = set_up_notes(reader.snapshot.fleet, (pool,), now)
-    every_note = (*set_up, *map(Note, notes), *reader.snapshot.inputs.notes)
+    every_note = (*set_up, *map(Note, notes), *reader.snapshot.inputs.notes, *unready)
     gaps = protection_gaps((pool,), reader.snapshot.fleet.policies, now)
     return StatusReport(now, pools, drift, gaps, every_note).during(standstill, (pool,))
 

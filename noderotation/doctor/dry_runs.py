@@ -460,7 +460,7 @@ class _Trial:
     def _sample(self) -> _Sample:
         """The largest of the NodePool's first nodes that is not being rotated or deleted.
 
-        A node that noderotation protects, such as one that is kept after a return, is the last resort.
+        A node that noderotation protects or has closed, as after a return or a halt, is the last resort.
         """
         client = self.installation.client
         found = client.first(
@@ -478,7 +478,7 @@ class _Trial:
                 if node.unschedulable or node.opted_out:
                     continue
                 sample = _Sample(claim, claim_json, node, node_json)
-                if not node.marked:
+                if not node.marked and not node.closed:
                     return sample
                 kept = kept or sample
         # The cluster has already admitted what noderotation has written on a node that it protects.

@@ -27,6 +27,7 @@ class Note:
     topic: (
         Literal[
             "ignored objects",
+            "new nodes",
             "no policy",
             "not running",
             "overlay",

@@ -29,6 +29,8 @@ class Heartbeat:
     read_at: datetime
     """The newest time in the file that has the policies, or the API server's time when they were read."""
     is_live: bool = False
+    is_uninstalled: bool = False
+    """Whether Metacontroller is known to have no controller for the NodePools, so that no sync can follow."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,4 +73,6 @@ def standstill_of(heartbeat: Heartbeat | None, at: datetime | None = None) -> St
     if heartbeat.is_live and at is not None:
         read_at = min(read_at, at)
     length = read_at - heartbeat.since
-    return Standstill(heartbeat.since, length) if length > _PATIENCE else None
+    if heartbeat.is_uninstalled or length > _PATIENCE:
+        return Standstill(heartbeat.since, max(length, timedelta()))
+    return None

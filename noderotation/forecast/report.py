@@ -52,6 +52,7 @@ from noderotation.forecast.model.status.safety_status import (
     describe_repairs,
     drift_loop_of,
 )
+from noderotation.forecast.new_node_notes import new_node_notes
 from noderotation.forecast.set_up_notes import missing_reserves
 from noderotation.forecast.snapshot import Snapshot
 from noderotation.forecast.wording import counted, local, named
@@ -122,6 +123,7 @@ def build_report(
     Raise :class:`noderotation.forecast.model.engine.event_queue.ForecastTooLarge` if the forecast has too
     many rotations and expiries to simulate.
     """
+    unready = list(new_node_notes(cluster.fleet, cluster.fleet.pools(), now))
     cluster = replace(cluster, fleet=with_started_pods(cluster.fleet, now))
     forecast = build_plan(cluster.fleet, now, assumed, progress)
     alone = build_alone(cluster.fleet, now, assumed)
@@ -162,6 +164,7 @@ def build_report(
     )
     notes += _assumption_notes(cluster.fleet, forecast, alone)
     notes[:0] = _endless_pod_notes(cluster.fleet, forecast)
+    notes[:0] = unready
     notes += _volume_notes(cluster.fleet, comparison)
     notes += _dead_pod_notes(cluster.fleet, forecast)
     if cluster.fleet.drain_rules.is_preview:

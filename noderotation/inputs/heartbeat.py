@@ -12,6 +12,7 @@ from hooks.cluster.admin import server_time
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.resources import NODEPOOLS, ROTATIONPOLICIES
+from hooks.cluster.sweep import is_controller_installed
 from hooks.protocol.heartbeat import latest_heartbeat
 from hooks.rotation.model.durations import parse_timestamp
 from noderotation.forecast.liveness import Heartbeat, Standstill, standstill_of
@@ -23,6 +24,8 @@ def heartbeat_of(
     policies: Mapping[str, Document],
     pools: Sequence[Mapping[str, Any]],
     newest: Mapping[str, datetime],
+    *,
+    is_uninstalled: bool = False,
 ) -> Heartbeat | None:
     """Return the heartbeat, or None if the policies cannot show whether the NodePools are synced.
 
@@ -41,7 +44,14 @@ def heartbeat_of(
     if found.at is None:
         return None
     source = policies[found.policy].source
-    return Heartbeat(found.at, newest.get(source, found.at), is_live=source == CLUSTER)
+    return Heartbeat(found.at, newest.get(source, found.at), source == CLUSTER, is_uninstalled)
+
+
+def lacks_controller(connection: Connection) -> bool:
+    """Return whether noderotation's DecoratorController is gone. False if the user may not find out."""
+    with suppress(ClusterError):
+        return not is_controller_installed(connection, names.DECORATOR_CONTROLLER)
+    return False
 
 
 def cluster_time(connection: Connection) -> datetime:
@@ -58,7 +68,11 @@ def read_standstill(connection: Connection, at: datetime | None = None) -> Stand
         stored = connection.items(ROTATIONPOLICIES.collection_path())
         policies = {each["metadata"]["name"]: Document(CLUSTER, each) for each in stored}
         pools = list(connection.items(NODEPOOLS.collection_path()))
-        return standstill_of(heartbeat_of(policies, pools, {CLUSTER: cluster_time(connection)}), at)
+        times = {CLUSTER: cluster_time(connection)}
+        heartbeat = heartbeat_of(
+            policies, pools, times, is_uninstalled=lacks_controller(connection)
+        )
+        return standstill_of(heartbeat, at)
     return None
 
 

@@ -23,7 +23,7 @@ from hooks.cluster.connection import Connection
 from hooks.cluster.errors import NotServed, Refused
 from noderotation.inputs.documents import CLUSTER, Document, Json
 from noderotation.inputs.drain_objects import WEBHOOKS
-from noderotation.inputs.heartbeat import cluster_time
+from noderotation.inputs.heartbeat import cluster_time, lacks_controller
 from noderotation.inputs.overlays import Overlays
 from noderotation.inputs.snapshot import AUTOSCALER, SnapshotBuilder
 
@@ -107,6 +107,7 @@ class Listing:
         """The objects without the ``overlays`` if those are a what-if, and otherwise none."""
         self.objects, self._before_install = SnapshotBuilder(), before_install
         self.objects.read_at[CLUSTER] = cluster_time(connection)
+        self.objects.is_uninstalled = lacks_controller(connection)
         self._connection, self._notes, self._required = connection, notes, required
         self._answered: set[Query] = set()
         self._counts: dict[Query, float] = {}

@@ -103,6 +103,7 @@ class SnapshotBuilder:
         self.drain = DrainObjects()
         self.read_at: dict[str, datetime] = {}
         """The API server's time, under the name of the source, if the objects come from a cluster."""
+        self.is_uninstalled = False
         self.lists_autoscalers = False
         """Whether an input without HorizontalPodAutoscalers shows that the cluster has none."""
 
@@ -170,7 +171,12 @@ class SnapshotBuilder:
             replace(inputs, notes=notes),
             max(newest.values(), default=None),
             release=self._release,
-            heartbeat=heartbeat_of(self._policies, inputs.pool_manifests, newest | self.read_at),
+            heartbeat=heartbeat_of(
+                self._policies,
+                inputs.pool_manifests,
+                newest | self.read_at,
+                is_uninstalled=self.is_uninstalled,
+            ),
         )
 
 

@@ -48,11 +48,13 @@ def plan_lines(pool: PoolPlan, plan: Plan) -> Iterator[str]:
 def summary_fields(plan: Plan) -> dict[str, object]:
     """Return the member of the plan's ``summary`` that sums the hours for which nodes are closed."""
     has_jobs = any(pool.policy is not None and pool.policy.closes_ahead for pool in plan.pools)
+    # With `jobs.closeBefore`, the hours in which nodes accept no new Pods.
     return {"closedHours": closed_hours(plan.lives, plan)} if has_jobs else {}
 
 
 def attempt_fields(attempt: Attempt) -> dict[str, object]:
     """Return the member of a planned rotation that says when its node is closed, if the node is."""
+    # When the node stops accepting Pods, if it does.
     return {} if attempt.closed is None else {"closedAt": attempt.closed}
 
 
@@ -76,6 +78,8 @@ def _why_closed(node: ClosedNode) -> str:
         return f"It is reserved for the move of NodeClaim {node.move}."
     if node.for_repair:
         return "It is Drifted, and must not get the replacement of a dead Pod."
+    if node.is_deleting:
+        return "It is being deleted."
     pods = join_first([f"Pod {pod}" for pod in node.pods])
     return f"Its rotation waits for {pods}." if pods else "Its Jobs have finished."
 
@@ -113,4 +117,5 @@ def status_fields(status: PoolStatusReport) -> dict[str, object]:
         for each in status.planned_closings
     ]
     has_jobs = status.policy is not None and status.policy.closes_ahead
+    # Present, like `plannedClosings`, with `jobs.closeBefore` or while a node is closed to new Pods.
     return {"closed": closed, "plannedClosings": planned} if closed or has_jobs else {}

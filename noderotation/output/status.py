@@ -13,6 +13,7 @@ from noderotation.forecast.drift_outlook import DriftOutlook
 from noderotation.forecast.model.plan.failed_nodes import affecting
 from noderotation.forecast.model.requests.outcomes import unblocked
 from noderotation.forecast.model.status.pool_status import PoolStatusReport
+from noderotation.forecast.new_node_notes import NEW_NODES
 from noderotation.forecast.set_up_notes import UNUSED_POLICY
 from noderotation.forecast.status_report import StatusReport
 from noderotation.forecast.wording import all_named, counted, local, named
@@ -50,10 +51,12 @@ def status_text(report: StatusReport, *, everything: bool = False) -> str:
     if everything and any(each.policy for each in pools):
         below_table.append(paragraph(_NOTES, _LEGEND, screen))
     unused = [note.text for note in report.notes if note.topic == UNUSED_POLICY]
-    notes = [note for note in report.notes if note.topic != UNUSED_POLICY]
+    unready = [note.text for note in report.notes if note.topic == NEW_NODES]
+    notes = [note for note in report.notes if note.topic not in {UNUSED_POLICY, NEW_NODES}]
     topics = [
         [] if report.standstill is None else [paragraph(0, report.standstill.message, screen)],
         present_parts({each.pool: each.present for each in pools}, now, screen),
+        [paragraph(_REQUESTS, text, screen) for text in unready],
         [*gap_parts(report.gaps, screen), *(paragraph(_REQUESTS, text, screen) for text in unused)],
         [
             *(paragraph(_REQUESTS, text, screen) for text in _progress_sentences(pools) if text),

@@ -71,6 +71,11 @@ class Unknown:
     routine: bool = False
     """Whether a healthy installation always has this gap."""
 
+    @property
+    def is_write_delay(self) -> bool:
+        """Whether the gap is only the short time since the last write, which says nothing about an outage."""
+        return self.routine and all(gap.until - gap.since <= _WRITE_DELAY for gap in self.gaps)
+
     def can_hide(self, limit: timedelta | None) -> bool:
         """Return whether a node older than ``limit`` can be missing from the report for this reason."""
         return limit is not None and self.hidden_age > limit

@@ -14,6 +14,7 @@ from noderotation.forecast import drift_outlook
 from noderotation.forecast.model.comparison.moves import Outage
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
+from noderotation.forecast.new_node_notes import NEW_NODES
 from noderotation.forecast.report import JOB_NOTE, Report
 from noderotation.forecast.wording import counted, local
 from noderotation.output import failed_nodes, words
@@ -195,7 +196,7 @@ def note_lists(report: Report, wanted: int = 1) -> list[Block]:
     """Return the notes. The one about Jobs is the first to be left out."""
     # A doubt about the plan's pace matters more than remarks on the input.
     in_order = sorted(report.notes, key=lambda note: note.topic != "pace")
-    shown_apart = {"overlay", "not running"}
+    shown_apart = {"overlay", "not running", NEW_NODES}
     notes = [f"note: {n}" for n in in_order if n != JOB_NOTE and n.topic not in shown_apart]
     # The answer to a what-if means nothing unless the user sees how the manifest was understood.
     overlays = [f"note: {note}" for note in report.notes if note.topic == "overlay"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from noderotation.console import to_json
+from noderotation.forecast.new_node_notes import NEW_NODES
 from noderotation.forecast.report import Report
 from noderotation.forecast.selection import Selection
 from noderotation.output import failed_nodes
@@ -42,7 +43,12 @@ def render_answer(
     opening = failed_nodes.opening_blocks(failed, zone, complete=complete)
     if output == "json":
         answer = f"{opening[0]} {blocks[0]}" if opening else blocks[0]
-        fields = {"answer": answer, "selection": _selection_fields(report, selection)}
+        fields = {
+            # With a filter such as `--node`, the first paragraph of the text, after any failed attempt.
+            "answer": answer,
+            # What the filters have selected.
+            "selection": _selection_fields(report, selection),
+        }
         if what_if is not None and what_if.doubts:
             fields["answer"] = what_if.headline
         return to_json(what_if_fields(what_if) | fields | plan_json(report))
@@ -53,8 +59,10 @@ def render_answer(
         )
     elif opening:
         blocks = [*opening, GAP, *blocks]
-    # Nothing of the plan happens while noderotation is not running.
-    blocks = [*(note.text for note in report.notes if note.topic == "not running"), *blocks]
+    # Nothing of the plan happens while noderotation is not running, or if the new image turns out bad.
+    stopped = [note.text for note in report.notes if note.topic == "not running"]
+    unready = [note.text for note in report.notes if note.topic == NEW_NODES]
+    blocks = [*stopped, *(unready if complete else unready[:1]), *blocks]
     screen = SCREEN if output == "markdown" else Screen(unlimited=complete)
     blocks = blocks if complete else fit_to_screen(blocks, screen)
     if output == "markdown":
@@ -98,5 +106,6 @@ def _selection_fields(report: Report, selection: Selection) -> dict[str, object]
         "workload": selection.workload and workload.workload_fields(report, selection.workload),
         "nextWindowEnd": selection.until,
         "namespace": selection.namespace,
+        # What the workloads of the namespace must change.
         "changes": selection.namespace and namespace.change_fields(report, selection.namespace),
     }

@@ -134,7 +134,8 @@ def _gap_lines(history: History, screen: Screen, room: int) -> list[str]:
         record.times.ended_at in history.period for record in history.archive.records
     )
     everything = screen.unlimited or is_empty
-    gaps = [each.message for each in distinct(history.unknowns) if everything or not each.routine]
+    unknowns = (each for each in distinct(history.unknowns) if not each.is_write_delay)
+    gaps = [each.message for each in unknowns if everything or not each.routine]
     lines = screen.bullets(gaps, None if screen.unlimited else room)
     return [
         *(["Gaps in the history:", *lines] if gaps else []),

@@ -38,6 +38,14 @@ def nodes_of(stage: Managed) -> list[Object]:
     return [each for kind in ("NodePool", "NodeClaim", "Node") for each in stage.api.find(kind)]
 
 
+@pytest.mark.parametrize("words", [("status",), ("status", "pa"), ("plan",)])
+def test_an_uninstall_is_reported_at_once(running: Managed, words: tuple[str, ...]) -> None:
+    at = f"--at={stamp(running.now())}"
+    assert NOT_RUNNING not in running.command(*words, at).output
+    running.uninstall()
+    assert running.command(*words, at).output.startswith(NOT_RUNNING)
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("arguments", [(), ("pa",)])
 @pytest.mark.parametrize("dead", ["Metacontroller", "the hook server", "the NodePool controller"])

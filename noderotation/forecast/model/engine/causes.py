@@ -84,6 +84,13 @@ EXPLANATIONS: Final = MappingProxyType(
         for each in Reason
         if each.traits.advice
     }
+    # The reason's own text speaks of a rotation, but a scale-up can cause a halt too.
+    | {
+        Reason.HALTED: (
+            "the NodePool is halted, because its new nodes or the Pods on them have failed",
+            Reason.HALTED.traits.advice,
+        )
+    }
 )
 """The explanation and the advice for each cause that is not a normal wait, as a pair.
 

@@ -125,6 +125,7 @@ class ClosedNode:
     """Whether that move has gone back, because Pods failed on the Node."""
     for_repair: bool = False
     """Whether the Node is closed because dead Pods are evicted, or have been."""
+    is_deleting: bool = False
 
 
 def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> Iterator[ClosedNode]:
@@ -133,6 +134,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
     claims = {claim.node_name: claim.name for claim in obs.claims}
     faulty = faulty_nodes(obs.pool, policy)
     repaired = {claim.node_name for claim in claims_to_close(obs)}
+    deleting = {claim.node_name for claim in obs.claims if claim.deleting}
     for node in (node for node in obs.nodes if node.closed):
         pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name), obs.now))
         is_faulty = node.name in faulty
@@ -145,6 +147,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
             None if node.is_closed_for_repair else node.closed_for,
             obs.pool.returns.suspects(node.name),
             for_repair=node.is_closed_for_repair or node.name in repaired,
+            is_deleting=node.name in deleting,
         )
 
 

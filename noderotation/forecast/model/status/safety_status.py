@@ -142,14 +142,7 @@ def _explain_repairs(view: View, policy: Policy) -> str:
     sentences = [describe_repairs(view.pool, view.now)]
     reasons = sorted(explain_broken_nodes(view, policy).items())
     sentences += (f"NodeClaim {name}: {why}" for name, why in reasons[:_MAX_EXPLAINED])
-    helped = [each for each in view.pool.evictions if not each.in_vain]
-    if helped:
-        workloads = name_workloads(list({e.workload.identity: e.workload for e in helped}.values()))
-        nodes = named("NodeClaim", sorted(view.pool.suspect_nodes))
-        sentences.append(
-            f"noderotation has evicted Pods of {workloads}, because they had kept failing on the Drifted"
-            f" {nodes}. Such a node stays closed to new Pods, and is rotated first."
-        )
+    sentences.append(_describe_evictions(view))
     if in_vain := [each.workload for each in view.pool.evictions if each.in_vain]:
         sentences.append(
             f"The eviction of dead Pods from a Drifted node has not helped {name_workloads(in_vain)},"
@@ -157,6 +150,21 @@ def _explain_repairs(view: View, policy: Policy) -> str:
             " to be at fault."
         )
     return " ".join(filter(None, sentences))
+
+
+def _describe_evictions(view: View) -> str:
+    """Return sentences about the evictions of dead Pods, or "" if their nodes are gone or were cleared."""
+    # The record of an eviction outlasts its node.
+    left = {claim.name for claim in view.obs.claims}
+    helped = [each for each in view.pool.evictions if not each.in_vain and each.claim in left]
+    if not helped:
+        return ""
+    workloads = name_workloads(list({e.workload.identity: e.workload for e in helped}.values()))
+    nodes = named("NodeClaim", sorted({each.claim for each in helped}))
+    return (
+        f"noderotation has evicted Pods of {workloads}, because they had kept failing on the Drifted"
+        f" {nodes}. Such a node stays closed to new Pods, and is rotated first."
+    )
 
 
 def drift_loop_of(pool: Pool, policy: Policy, now: datetime) -> DriftLoop | None:

@@ -28,7 +28,7 @@ from tests.support.commands.doctor_paths import (
     counter,
 )
 from tests.support.commands.running import Run
-from tests.support.forecast.dumps import node, policy, pool
+from tests.support.forecast.dumps import closed, node, policy, pool
 from tests.support.repository.manifest_files import ALL, HOOKS, SYSTEM, the
 from tests.support.servers.old_ca import OldCa
 
@@ -482,6 +482,27 @@ def test_a_refused_connection_just_after_the_installation_is_no_failure(
     firewalled[EVENTS] = {"items": [error_event("SyncError", 0.2) | refused]}
     found = result(run, "sync-errors")
     assert (found["status"], "again" in found["fix"]) == ("notChecked", True)
+
+
+def test_the_taint_is_tried_on_a_node_that_a_halt_has_not_closed(
+    run: Run, cluster: Cluster
+) -> None:
+    (faulty, faulty_host), (good, good_host) = closed("1m")["items"], node("b", "40h")["items"]
+    for each in (faulty, faulty_host, good, good_host):
+        each["metadata"] |= {"resourceVersion": "1", "uid": each["metadata"]["name"]}
+    nodepool = pool()
+    nodepool["metadata"]["uid"] = "api"
+    user = {"username": f"system:serviceaccount:{SYSTEM}:{HOOKS}"}
+    cluster |= {
+        POLICIES: {"items": [policy(strategy="MoveFirst")]},
+        "/api/v1/nodes/a": faulty_host,
+        "/api/v1/nodes/b": good_host,
+        "/apis/authentication.k8s.io/v1/selfsubjectreviews": {"status": {"userInfo": user}},
+        "/apis/karpenter.sh/v1/nodeclaims": {"items": [faulty, good]},
+        "/apis/karpenter.sh/v1/nodepools/api": nodepool,
+    }
+    check = result(run, "move-taint")
+    assert (check["status"], "Node b" in check["message"]) == ("passed", True)
 
 
 @pytest.mark.parametrize(("is_cordoned", "status"), [(False, "passed"), (True, "notChecked")])

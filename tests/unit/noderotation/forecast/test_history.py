@@ -141,6 +141,12 @@ def test_the_earliest_of_many_attempts_make_room_for_the_latest() -> None:
     assert run("history --node api-x --all", *healthy(), *tries).stdout.count("Attempt ") == 20
 
 
+@pytest.mark.parametrize(("written", "is_doubted"), [("13s", False), ("2h", True)])
+def test_a_history_that_was_just_written_suggests_no_outage(written: str, is_doubted: bool) -> None:
+    text = said("history", inventory(observed=(Interval(ago("100d"), ago(written)),)))
+    assert ("or noderotation was down" in text) == is_doubted
+
+
 def test_a_quiet_night_points_to_the_latest_record_and_to_an_outage() -> None:
     observed = (Interval(ago("100d"), ago("9h")), Interval(ago("2h"), ago("1h")))
     text = said("history", inventory(observed=observed), record("api-a", ended="50h"))
