@@ -29,7 +29,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 # Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
-.PHONY: help demo test test-long test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reasons schema lock clean
+.PHONY: help demo test test-long test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reference reasons schema lock clean
 
 EVERYDAY := cli demo test check fix test-long test-slow e2e search twin verify clean
 TARGETS = grep -hE '^[a-z0-9-]+:.*\#\# ' Makefile | sed -E 's/^([a-z0-9-]+):.*\#\# /  \1\t/'
@@ -203,8 +203,10 @@ soak-safety: twin ## the same as `make twin`
 web: $(VENV)/.wheel ## test the plan's web page in a browser (needs Chromium on PATH, or CHROMIUM=file)
 	$(RUN) pytest tests/real/web $(ARGS)
 
-reasons: $(VENV)/.pins ## regenerate the reference in docs/reference/reasons.md from the table of reasons
-	PYTHONPATH=. $(RUN) tests.support.repository.reasons_page
+reference: $(VENV)/.pins ## regenerate the pages about flags, JSON, metrics and reasons in docs/reference from the code
+	PYTHONPATH=. $(RUN) tests.support.repository.reference
+
+reasons: reference ## the same as `make reference`
 
 schema: $(VENV)/.pins ## regenerate the JSON schema for editors in schemas/ from the RotationPolicy CRD
 	PYTHONPATH=. $(RUN) tests.support.repository.editor_schema

@@ -1,4 +1,4 @@
-# Builds, signs and publishes image and chart from a tag: docs/development/releasing.md.
+# Builds, signs and publishes image and chart from a tag: docs/development/changing.md#a-release.
 name: release
 on:
   push:

@@ -30,7 +30,7 @@ commonLabels: {}
 # If true, no new rotation starts in the cluster. Rotations in progress continue.
 suspend: false
 
-# The durable history of rotations and nodes (docs/guides/history.md).
+# The durable history of rotations and nodes (docs/guides/commands.md#history).
 history:
   # If false, the hook server writes no RotationRecords. Existing records are kept.
   enabled: true
@@ -87,7 +87,7 @@ token:
 
 metacontroller:
   # If true, the chart also runs Metacontroller, with only the permissions that noderotation needs. If Helm finds
-  # a Metacontroller in the cluster, the chart uses that one instead (docs/guides/helm.md).
+  # a Metacontroller in the cluster, the chart uses that one instead (docs/guides/install-options.md#the-helm-chart).
   install: false
   # The namespace in which Metacontroller runs. The NetworkPolicy allows only this namespace to call the
   # hooks.
@@ -169,7 +169,7 @@ drain:
   # Additional annotations for the ValidatingWebhookConfiguration. They override the chart's own annotations.
   webhookAnnotations: {}
   # If true, the webhook's Pods use the network of their nodes. Use this if the API server cannot reach Pod
-  # addresses, as on EKS with an overlay network. The namespace must then allow privileged Pods (docs/guides/helm.md).
+  # addresses, as on EKS with an overlay network. The namespace must then allow privileged Pods (docs/guides/install-options.md#the-helm-chart).
   hostNetwork: false
   # The ports that the webhook uses on its nodes if hostNetwork is true. The ports must be free on those nodes.
   hostPorts:

@@ -1,5 +1,5 @@
 # The history of a small cluster, for trying `noderotation history` and `noderotation report`.
-# See docs/guides/history.md.
+# See docs/guides/commands.md#history.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata: {name: nightly}

@@ -2,7 +2,8 @@
 
 One Ready Pod of the Deployment is the *kept Pod*, and all others may be evicted. The choice does not depend
 on which nodes are being drained, so concurrent requests agree on it. Before the kept Pod is evicted, the
-``kept-pod`` annotation passes its role to another Pod. ``docs/development/drain.md`` explains the races.
+``kept-pod`` annotation passes its role to another Pod. ``docs/development/design.md#the-graceful-drain``
+explains the races.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The eviction webhook requests the rollout by setting the Deployment's ``restarted-at`` annotation. The
 /sync/deployment hook then calls this module, and applies the first matching rule in :data:`TABLE`.
-``docs/development/drain.md`` explains the rules.
+``docs/development/design.md#the-graceful-drain`` explains the rules.
 
 This module makes no API calls. :mod:`hooks.sync` and :mod:`hooks.cluster` make them.
 """

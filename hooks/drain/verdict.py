@@ -1,8 +1,8 @@
 """The decision table that allows or denies an eviction. The first matching row applies.
 
 This module defines the order of the rows and the condition and reason of each. The patches, Events and
-messages for a row are built in :mod:`hooks.drain.consequences`. ``docs/development/drain.md`` explains
-the rows.
+messages for a row are built in :mod:`hooks.drain.consequences`.
+``docs/development/design.md#the-graceful-drain`` explains the rows.
 """
 
 from __future__ import annotations

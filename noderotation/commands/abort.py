@@ -69,9 +69,11 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
     if len(claims) > 1:
         result["nodeClaims"] = [each.name for each in claims]
     if returning:
+        # The NodeClaims whose moves are going back, and finish that first.
         result["returning"] = returning
     if standstill is not None:
         lines.insert(0, standstill.warning)
+        # Present if noderotation has not synced a NodePool for three minutes.
         result["notRunningSince"] = standstill.since
     print_result(output, result, "\n".join(lines))
 

@@ -161,7 +161,14 @@ def _print_request(
         text = summary.before_text(text, complete=complete)
     fields = plan_json(report) if report and output == "json" else {}
     print_result(
-        output, {**what_if_fields(summary), **fields, "request": rollout_json.as_json(answer)}, text
+        output,
+        {
+            **what_if_fields(summary),
+            **fields,
+            # The answer to `--rotate-image` or `--by`, as `rotate` prints it.
+            "request": rollout_json.as_json(answer),
+        },
+        text,
     )
     return _status_of_change(summary) or rollout.exit_status(answer.estimate)
 

@@ -126,8 +126,10 @@ def command(
         "causes": resumption.causes,
         "removedAnnotations": resumption.annotations,
         "skippedVerifications": resumption.skipped,
+        # True if a pause remains, which ends at `pausedUntil`.
         "paused": resumption.freeze is not None,
         "pausedUntil": resumption.freeze if isinstance(resumption.freeze, datetime) else None,
+        # What still suspends the NodePool, if anything does.
         "suspendedBy": resumption.suspended_by,
     }
     if resumption.returns:

@@ -194,7 +194,12 @@ def _drift_json(drift: Unblocked) -> dict[str, object]:
         {"nodePool": edit.name, "patch": edit.patch, "managedBy": edit.manager or None}
         for edit in (*drift.edits, *drift.for_git)
     ]
-    members = {"budgetChanges": changes, "driftBlocked": drift.blocked}
+    members = {
+        # The edits of NodePool disruption budgets.
+        "budgetChanges": changes,
+        # The NodePools in which drift stays blocked.
+        "driftBlocked": drift.blocked,
+    }
     return {name: value for name, value in members.items() if value}
 
 

@@ -45,7 +45,9 @@ def print_report(checks: Iterable[Result], output: str, *, everything: bool = Fa
     print_result(
         output,
         {
+            # `passed`, `failed` or `incomplete`.
             "result": verdict,
+            # The number of checks with each status.
             "summary": {one.value: counts[one] for one in Status},
             "checks": [_as_json(result) for result in results],
         },
@@ -123,6 +125,7 @@ def _as_json(result: Result) -> dict[str, object]:
     return {
         "check": result.check,
         "nodePool": result.nodepool or None,
+        # `passed`, `warning`, `failed` or `notChecked`.
         "status": outcome.status.value,
         "message": outcome.message,
         "refusal": outcome.refusal or None,

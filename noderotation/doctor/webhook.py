@@ -84,7 +84,7 @@ def _unanswered(installation: Installation, webhook: Json, *, timed_out: bool) -
     if not webhook["clientConfig"].get("caBundle"):
         return failed(
             f"{message} The webhook has no caBundle, so the API server cannot trust its certificate.",
-            "Set the caBundle as docs/guides/kustomize.md describes,"
+            "Set the caBundle as docs/guides/install-options.md#kustomize describes,"
             " or check that cert-manager's cainjector runs.",
         )
     refusal = _connection_error(installation)

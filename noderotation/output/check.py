@@ -78,13 +78,21 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
                 "nodePool": entry.pool,
                 "policy": entry.policy,
                 "strategy": entry.strategy,
+                # The longest time between two window openings (P).
                 "periodSeconds": entry.schedule.period,
+                # The longest rotation (t_rot).
                 "tRotSeconds": entry.schedule.max_rotation_time,
+                # The age at which a node becomes due (A).
                 "ageThresholdSeconds": entry.schedule.due_age,
+                # The guaranteed number of windows in which a node can be rotated (G).
                 "chances": entry.schedule.chances,
+                # The number of rotations that can start in the shortest window (C).
                 "capacity": entry.schedule.capacity,
+                # The average lifetime of a node.
                 "nodeLifeSeconds": entry.life and round(entry.life.average.total_seconds()),
+                # A value of 2 means that noderotation doubles the number of node replacements.
                 "replacementFactor": entry.life and entry.life.factor,
+                # The changes to the settings that would replace fewer nodes.
                 "savings": [
                     {
                         "change": each.description,
@@ -96,7 +104,8 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
             for entry in report.figures
         ],
         "notes": list(map(str, report.notes)),
-        "consolidationBudgets": [one.as_json() for one in advice],
+        # The suggested NodePool disruption budgets that pause consolidation.
+        "consolidationBudgets": [one.advice_fields() for one in advice],
         **gap_fields(report.gaps),
     }
 

@@ -208,6 +208,7 @@ def comparison_fields(report: Report) -> dict[str, object]:
     """Return the members ``karpenterAlone``, ``outages`` and ``comparison`` of the plan's JSON object."""
     hours, alone, planned, *_ = report.comparison
     return {
+        # What would happen without noderotation.
         "karpenterAlone": {
             "expiries": [
                 {
@@ -222,6 +223,7 @@ def comparison_fields(report: Report) -> dict[str, object]:
             **drift_fields(report.alone.lives),
             "outages": _outage_fields(alone.outages),
         },
+        # The periods in which a workload is down.
         "outages": _outage_fields(report.comparison.expected.outages),
         "comparison": {
             "until": report.alone.until,
@@ -239,9 +241,14 @@ def comparison_fields(report: Report) -> dict[str, object]:
 
 def _both_sides(alone: Side, planned: Side | None, pool: str | None) -> dict[str, object]:
     return {
-        key: side and measure_fields(side.total if pool is None else side.pools[pool])
-        for key, side in (("karpenterAlone", alone), ("planned", planned))
+        "karpenterAlone": _side_fields(alone, pool),
+        # Null without a RotationPolicy.
+        "planned": planned and _side_fields(planned, pool),
     }
+
+
+def _side_fields(side: Side, pool: str | None) -> dict[str, object]:
+    return measure_fields(side.total if pool is None else side.pools[pool])
 
 
 def measure_fields(measures: Measures) -> dict[str, object]:
@@ -258,6 +265,8 @@ def _outage_fields(outages: Sequence[Outage]) -> list[dict[str, object]]:
             "replicas": outage.replicas,
             "nodePool": outage.pool,
             "start": outage.start,
+            # Null for a Pod without an owner, which nothing recreates, and for Pods that no NodePool can
+            # run.
             "end": outage.end,
         }
         for outage in outages

@@ -40,12 +40,14 @@ class Advice:
     budgets: tuple[object, ...]
     """The whole list to write, including the existing budgets. It is empty if no budget can be added."""
 
-    def as_json(self) -> dict[str, object]:
+    def advice_fields(self) -> dict[str, object]:
         """Return one entry of ``consolidationBudgets`` in the JSON output."""
         return {
+            # Null if the input has no NodePools.
             "nodePool": self.pool,
             "policy": self.policy,
             "message": " ".join(self.sentences),
+            # Entries for `spec.disruption.budgets` of the NodePool.
             "budgets": self.budgets,
         }
 

@@ -152,14 +152,17 @@ def failed_fields(nodes: Sequence[FailedNode]) -> dict[str, object]:
             "nodePool": node.life.claim.pool,
             "nodeClaim": node.life.claim.name,
             "node": node.life.node_name or None,
+            # `MoveFailing`, `Returning`, `MoveReturned`, `MoveStopped`, `NoNewNode` or `RotationFailed`.
             "how": node.last.kind.value,
             "failedAt": node.last.at,
             "count": node.count,
             "cause": node.last.cause or None,
             "nextAttemptAt": node.next_attempt,
             "expiresAt": node.life.deadline,
+            # The NodeClaims that wait for the same cause.
             "affects": [claim.name for claim in node.affected],
         }
         for node in nodes
     ]
+    # The nodes whose last attempt failed. All other members assume that their retries succeed.
     return {"failedNodes": entries} if entries else {}

@@ -22,7 +22,7 @@ from noderotation.output import closing, failed_nodes, move_first, words
 from noderotation.output.answers.parts import next_image_hint
 from noderotation.output.comparison import comparison_fields
 from noderotation.output.failed_nodes import failed_fields
-from noderotation.output.harms import harms_of
+from noderotation.output.harms import Harm, harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
 from noderotation.output.present import present_fields
@@ -49,42 +49,55 @@ def plan_json(report: Report) -> JsonObject:
     failed = [(life, attempt) for life in plan.lives for attempt in life.failures]
     failed.sort(key=lambda each: each[1].start.replace(microsecond=0))
     return {
+        # The start of the plan, which ends at `until`.
         "at": plan.now,
         "until": plan.until,
         **failed_nodes.failed_fields(plan.failed),
         **gap_fields(report.gaps),
         "summary": {
             "rotations": len(rotations),
+            # The number of nodes that expire.
             "missed": len(missed),
+            # The number of rotations with the outcome `fallback`.
             "fallbacks": sum(words.fate(life) == words.FALLBACK for life in plan.lives),
+            # The number of rotations that `rotateAhead` starts early.
             **({"rotatedAhead": len(early)} if early else {}),
             **_cost_fields(early),
             **closing.summary_fields(plan),
         },
         "rotations": rotations,
+        # The nodes that expire.
         "missed": missed,
         **drift_fields(life for each in report.drift for life in each.lives),
+        # The nodes that still exist at the end. `expiresLater` says why one will expire after that.
         "staying": [
             _life_fields(life) | _reason_fields(life) | {"expiresLater": _later_fields(life)}
             for life in plan.lives
             if life.turn is None
         ],
+        # The attempts that fail during the plan.
         "failedAttempts": [_attempt_fields(*each) for each in failed],
         "windows": [
             {
                 "nodePool": pool.pool.name,
                 "start": window.start,
                 "end": window.end,
+                # The number of nodes that need rotation.
                 "demand": window.due,
+                # The number of rotations that fit.
                 "capacity": window.capacity,
+                # True if a period in `spec.exclusions` overlaps the window.
                 "excluded": window.excluded,
+                # The number of rotations that start.
                 "rotations": window.started,
             }
             for pool in plan.pools
             for window in pool.windows
         ],
         "findings": [*_findings(report), *risk_findings(report)],
-        "worstFinding": next((harm._asdict() for harm in harms_of(report)), None),
+        "worstFinding": next(map(_harm_fields, harms_of(report)), None),
+        # Changes to a policy. `lateBefore` counts the missed rotations that a change addresses, and
+        # `lateAfter` those that would remain.
         "remedies": [
             {
                 "nodePool": pool.pool.name,
@@ -95,6 +108,7 @@ def plan_json(report: Report) -> JsonObject:
             for pool in plan.pools
             for remedy in pool.remedies
         ],
+        # Messages about the input, such as missing resources.
         "notes": [
             *([] if report.has_policy else [_NO_POLICY]),
             *map(str, report.notes),
@@ -104,8 +118,13 @@ def plan_json(report: Report) -> JsonObject:
     }
 
 
+def _harm_fields(harm: Harm) -> JsonObject:
+    return {"code": harm.code, "message": harm.message, "advice": harm.advice}
+
+
 def _cost_fields(lives: Sequence[SimulatedNode]) -> JsonObject:
     spans = [life.given_up // timedelta(seconds=1) for life in lives if life.is_rotated_early]
+    # The node lifetime that is lost by rotating early.
     return {"lifetimeGivenUpSeconds": sum(spans)} if spans else {}
 
 
@@ -115,15 +134,18 @@ def _life_fields(life: SimulatedNode) -> JsonObject:
         **node_fields(life),
         "created": life.claim.created,
         "deadline": life.deadline,
+        # Present for a node that passes `maxAge`.
         **({"overdueReason": life.overdue_cause.code} if life.overdue_cause else {}),
     }
 
 
 def _attempt_fields(life: SimulatedNode, attempt: Attempt) -> JsonObject:
     return _life_fields(life) | {
+        # `surge` includes `MoveFirst`.
         "mode": attempt.mode.value,
         "start": attempt.start,
         "drainStart": attempt.deleted,
+        # Null if the drain never ends.
         "end": attempt.end,
         "canary": attempt.canary,
         "lastChance": attempt.last_chance,
@@ -170,6 +192,7 @@ def status_json(report: StatusReport) -> JsonObject:
     standstill = report.standstill
     return {
         "at": report.now,
+        # Present if noderotation has not synced a NodePool for three minutes.
         **({"notRunningSince": standstill.since} if standstill else {}),
         **gap_fields(report.gaps),
         "pools": [
@@ -178,18 +201,24 @@ def status_json(report: StatusReport) -> JsonObject:
                 "present": present_fields(status.present),
                 "policy": None if status.policy is None else status.policy.name,
                 "windowOpen": status.window_open,
-                # If several rotations are in progress, "phase" and "nodeClaim" describe the first one.
+                # The phase of the oldest rotation in progress, whose NodeClaim is `nodeClaim`.
                 "phase": status.phase.value,
                 "nodeClaim": status.rotations[0].rotation.claim.name if status.rotations else None,
                 "rotations": list(map(_rotation_fields, status.rotations)),
+                # The code that explains the NodePool's state. `detail` is its message.
                 "reason": status.reason.value,
                 "detail": status.detail or None,
+                # The number of nodes that wait for rotation, apart from those in `skipped`.
                 "candidates": status.candidates,
+                # Messages about blocked drains, and about nodes that cannot be rotated.
                 "blockers": list(status.blockers),
+                # The column `NEXT`, or null if that is unknown. `left` and `doneAt` are `LEFT` and `DONE`.
                 "nextEdge": status.next_edge,
                 "left": status.left,
+                # The number of nodes that will expire while they wait for rotation.
                 "willExpire": status.missing,
                 "doneAt": status.done,
+                # The progress of `noderotation rotate`, if you have requested rotations.
                 **({"request": progress_json(status.request)} if status.request else {}),
                 **_safety_fields(status),
                 **_ahead_fields(status),
@@ -212,6 +241,7 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
     flight, until = rotation.rotation, rotation.deregistering_until
     elsewhere = {}
     if flight.successor is not None and flight.successor.pool != flight.claim.pool:
+        # Present only if the successor is in another NodePool.
         elsewhere["successorNodePool"] = flight.successor.pool
     return {
         "nodeClaim": flight.claim.name,
@@ -219,12 +249,16 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
         "phase": rotation.phase.value,
         "start": flight.start,
         "elapsedSeconds": rotation.elapsed,
+        # The time limit of the phase.
         "boundSeconds": rotation.bound,
         "successor": None if flight.successor is None else flight.successor.name,
         **elsewhere,
         "canary": flight.is_canary,
+        # True if the drain only waits, and so does not count against `surge.parallelism`.
         "waiting": flight.lane.is_waiting,
+        # Present once the successor pulls images.
         **({} if rotation.pre_pull is None else {"prePull": _pre_pull_fields(rotation.pre_pull)}),
+        # When the wait for the load balancers ends.
         **({} if until is None else {"deregisteringUntil": until}),
         **move_first.rotation_fields(flight),
     }
@@ -248,6 +282,7 @@ def _ahead_fields(status: PoolStatusReport) -> JsonObject:
         each.rotation.claim.name: each.rotation.start for each in status.rotations if each.early
     }
     return {
+        # The rotations that `rotateAhead` starts early.
         "ahead": [
             {"nodeClaim": name, "start": start}
             for name, start in {**starts, **status.ahead}.items()
@@ -259,6 +294,7 @@ def _overdue_fields(status: PoolStatusReport) -> JsonObject:
     if status.policy is None or status.policy.max_age is None:
         return {}
     return {
+        # The nodes older than `maxAge` that wait, with their expiry (`deadline`) and their blocker.
         "overdue": [
             {"nodeClaim": each.claim, "since": each.since, "deadline": each.expiry}
             | _cause_fields(each.cause, status.pool)
@@ -270,7 +306,9 @@ def _overdue_fields(status: PoolStatusReport) -> JsonObject:
 def _safety_fields(status: PoolStatusReport) -> JsonObject:
     safety, loop = status.safety, status.safety.drift_loop
     return {
+        # Null unless the NodePool is halted.
         "halt": _halt_fields(status),
+        # The finished drains whose workloads are still being checked.
         "verifications": [
             {
                 "nodeClaim": each.record.claim,
@@ -286,15 +324,19 @@ def _safety_fields(status: PoolStatusReport) -> JsonObject:
                 "nodeClaim": each.claim,
                 "reason": each.cause.code,
                 "message": each.cause.detail,
+                # When noderotation stops postponing the node's rotation. Null means never.
                 "lastChanceAt": each.last_chance,
             }
             for each in safety.skipped
         ],
+        # The workloads that have not recovered from a rotation.
         "brokenWorkloads": [
             {"workload": each.workload.title, "nodeClaim": each.claim, "cause": each.cause or None}
             for each in safety.broken
         ],
+        # The NodeClaims whose dead Pods cannot be evicted.
         "brokenNodeClaims": list(status.safety.broken_nodes),
+        # Null unless new nodes drift right after their creation.
         "driftLoop": loop and {"nodeClaim": loop.probe.looping, "message": loop.message},
     }
 
@@ -305,12 +347,14 @@ def _halt_fields(status: PoolStatusReport) -> JsonObject | None:
         return None
     return {
         "since": halt.at,
+        # Empty if no rotation has launched the faulty nodes.
         "nodeClaim": halt.move.claim,
         "workloads": [workload.title for workload in halt.move.workloads],
         "newImage": (halt.move.new and halt.move.new.image) or None,
         "lastGoodImage": halt.move.old.image or None,
         "firstMissedDeadline": halt.deadline,
         "cause": halt.cause or None,
+        # The first NodeClaim to repair.
         "trial": next(iter(status.safety.broken_nodes), None),
         "message": describe_halt(status.pool, halt),
     }

@@ -24,7 +24,9 @@ def node_fields(life: SimulatedNode) -> dict[str, object]:
     """Return the members that identify an existing or a future node."""
     return {
         "nodeClaim": life.claim.name,
+        # Null for a future node.
         "node": life.node_name or None,
+        # 0 for an existing node, and 1 for its successor.
         "generation": life.generation,
     }
 
@@ -44,6 +46,7 @@ def drift_fields(lives: Iterable[SimulatedNode]) -> dict[str, object]:
         for life in lives
         if life.claim.drifted
     ]
+    # When Karpenter replaces each Drifted node, or why it cannot (`skippedBecause`).
     return {"drifted": nodes} if nodes else {}
 
 
@@ -51,4 +54,7 @@ def _drain_range_fields(life: SimulatedNode) -> dict[str, object]:
     span = None if life.drift is None else life.drift.drain_range
     if span is None:
         return {}
-    return {"drainStartRange": {"earliest": span.earliest, "latest": span.latest}}
+    return {
+        # Present if the time depends on chance.
+        "drainStartRange": {"earliest": span.earliest, "latest": span.latest}
+    }

@@ -118,8 +118,11 @@ def status_fields(status: PoolStatusReport) -> dict[str, object]:
         for each in status.safety.returned
     ]
     return {
+        # With `MoveFirst`, the nodes whose move went back.
         "returns": returns,
+        # Why no Pod may be moved, or null.
         "moveProblem": status.safety.move_problem or None,
+        # Why returns make all nodes wait, or null.
         "waitAfterReturns": _wait_fields(status.safety.pool_wait),
     }
 
@@ -128,6 +131,7 @@ def _wait_fields(wait: PoolWait | None) -> dict[str, object] | None:
     if wait is None:
         return None
     return {
+        # `revision`, `surroundings` or `unknown`.
         "pointsTo": wait.points_to.value,
         "until": wait.until,
         "awaitsNewRevision": wait.blamed is not None,
@@ -144,6 +148,7 @@ def rotation_fields(rotation: ActiveRotation) -> dict[str, object]:
         "start": move.started,
         "movedPods": move.moved_pods,
         "totalPods": move.total_pods,
+        # The Pod that the move waits for, with the verdict on it.
         "awaited": move.awaited or None,
         "stoppedAt": move.stopped,
         "stopReason": move.stop_reason or None,

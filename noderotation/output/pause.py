@@ -146,9 +146,12 @@ def pause_json(changes: Sequence[FreezeChange], effects: PauseEffects | None) ->
             }
             for each in changes
         ],
+        # The nodes that expire during the pause. A list that cannot be computed is null.
         "expiring": effects and _nodes_json(effects.expiring),
+        # The nodes that expire later because of the pause.
         "expiringLater": effects and _nodes_json(effects.expiring_later),
         "draining": effects and _nodes_json(effects.draining),
+        # The nodes whose rotation is paused.
         "waiting": effects and _nodes_json(effects.waiting),
         "drifted": effects and _nodes_json(effects.drifted),
     }

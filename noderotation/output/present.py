@@ -50,12 +50,21 @@ def present_fields(present: Present) -> dict[str, object]:
     """Return the member ``present`` of a NodePool in the JSON output."""
     step = present.step
     return {
+        # The workloads that a rotation has affected.
         "workloads": [
-            {"workload": each.workload.title, "state": each.condition, "cause": each.cause or None}
+            {
+                "workload": each.workload.title,
+                # `Down`, `Degraded`, `WasDown`, `Up`, `Gone` or `Unknown`.
+                "state": each.condition,
+                "cause": each.cause or None,
+            }
             for each in present.workloads
         ],
+        # Sentences about what stops rotations, even in a window.
         "stoppedBy": list(present.stops),
         "nextStep": {
+            # `DeletePod`, `Abort`, `PinImage`, `RevertChange`, `ReplaceNodes`, `Investigate`, `Unblock`,
+            # `Resume`, `Wait` or `None`.
             "action": step.action,
             "message": step.message,
             "command": step.command or None,

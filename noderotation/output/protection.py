@@ -54,7 +54,14 @@ def _gap_lines(gaps: Mapping[str, Gap], screen: Screen) -> list[str]:
 def gap_fields(gaps: Mapping[str, Gap]) -> dict[str, object]:
     """Return the member ``unprotected`` of the JSON output, which is left out if there is no gap."""
     entries = [
-        {"nodePool": name, "reason": gap.obstacle, "message": gap.message, "budgets": gap.budgets}
+        {
+            "nodePool": name,
+            "reason": gap.obstacle,
+            "message": gap.message,
+            # Entries for `spec.disruption.budgets` of the NodePool.
+            "budgets": gap.budgets,
+        }
         for name, gap in gaps.items()
     ]
+    # The NodePools that are not protected, with the `budgets` to add.
     return {"unprotected": entries} if entries else {}

@@ -250,15 +250,21 @@ def what_if_fields(summary: Summary | None) -> dict[str, object]:
         for each in what_if.stranded
     ]
     return {
+        # Present with a manifest. The other members then describe the cluster after the modelled part of
+        # the change.
         "whatIf": {
+            # `cannotTell`, `worse`, `mixed`, `better`, or `same` apart from cost and pace.
             "verdict": summary.verdict,
             "message": summary.headline,
+            # Messages, like `changes` and `warnings`.
             "cannotTell": what_if.doubts,
             "changes": what_if.changes,
             "warnings": summary.warnings,
+            # The Pods that lose their last NodePool.
             "stranded": stranded,
             "before": _measures(what_if.before),
             "after": _measures(what_if.after),
+            # The answer to your question without the change.
             "answerBefore": summary.earlier_answer or None,
         }
     }

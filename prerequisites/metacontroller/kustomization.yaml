@@ -1,6 +1,6 @@
 # This kustomization installs Metacontroller in a cluster that does not run it yet. It uses the upstream
 # manifests, but replaces their unrestricted ClusterRole with the minimum permissions that noderotation needs.
-# Create the namespace node-rotation-system first (docs/guides/kustomize.md).
+# Create the namespace node-rotation-system first (docs/guides/install-options.md#kustomize).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

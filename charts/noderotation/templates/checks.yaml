@@ -57,7 +57,7 @@
   {{- $level := dig "metadata" "labels" "pod-security.kubernetes.io/enforce" "privileged" $namespace }}
   {{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $namespace }}
   {{- if and (ne $level "privileged") (or (ne $owner .Release.Name) (eq .Release.Namespace "node-rotation-system")) }}
-    {{- fail (printf "drain.hostNetwork is true, but the namespace node-rotation-system enforces the Pod Security level '%s', which forbids hostNetwork. Read docs/guides/helm.md, then run: kubectl label namespace node-rotation-system pod-security.kubernetes.io/enforce=privileged --overwrite" $level) }}
+    {{- fail (printf "drain.hostNetwork is true, but the namespace node-rotation-system enforces the Pod Security level '%s', which forbids hostNetwork. Read docs/guides/install-options.md#the-helm-chart, then run: kubectl label namespace node-rotation-system pod-security.kubernetes.io/enforce=privileged --overwrite" $level) }}
   {{- end }}
 {{- end }}
 

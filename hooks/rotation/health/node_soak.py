@@ -1,4 +1,9 @@
-"""Finds since when the Pods of a node have been healthy, which is the time that ``drift.soak`` counts."""
+"""Finds since when the Pods of a node have been healthy, which is the time that ``drift.soak`` counts.
+
+A node that runs only the Pods of Metacontroller and noderotation has not soaked. Jobs do not count, nor
+does a workload that has a fault of its own, was degraded before the node existed, or fails on an old node
+too.
+"""
 
 from __future__ import annotations
 

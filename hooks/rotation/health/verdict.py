@@ -1,6 +1,25 @@
 """Gives the one verdict on a Pod that the move, the soak, the verification, the watch and the halt use.
 
 The verdict depends only on the Pod, the time, and the :class:`Terms` that the caller knows.
+
+What the verdict is for a Pod that:
+
+- is Ready, however often it has restarted: healthy.
+- is not Ready yet, and reports no error: starting, and then a failure of the revision.
+- is not Ready after restarts whose cause its status hides, or has no valid status: starting, and then a
+  failure that points to nothing.
+- has no node: starting, and then a failure of the surroundings.
+- lacks an image, Secret or ConfigMap that is "not found": failing, for the workload's own fault.
+- cannot pull its image for another reason: failing, because of the surroundings.
+- is rejected by the runtime, has relapsed, was evicted by its kubelet or has lost that, or has crashed and
+  not yet run twice as long as before: failing, because of the revision.
+
+Two cases override those, and point to the workload. A Pod whose predecessor had crashed more than once, the
+last time within a day (for a move, an hour), is healthy while it is Ready. A Pod that has a new version, or
+fails on an old node too, keeps its verdict.
+
+A predecessor's start of over three hours is ignored. So is one of over twice ``recoveryTimeout``, if a move
+takes the workload's only Pod down. The time that its init containers ran always counts, up to three hours.
 """
 
 from __future__ import annotations

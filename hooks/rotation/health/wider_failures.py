@@ -1,4 +1,9 @@
-"""Recognizes a failure on new nodes as a part of a wider one, such as the loss of a shared dependency."""
+"""Recognizes a failure on new nodes as a part of a wider one, such as the loss of a shared dependency.
+
+If two workloads on Drifted nodes began to fail at about the same time, they probably share a dependency. If
+they were not the first to fail, they could also be the clients of a Pod on a bad node. That doubt delays
+the halt by an hour, and such a halt ends when the workloads recover.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Decides whether the failure that has caused a return is over, so that nothing has to wait for it."""
+"""Decides whether the failure that has caused a return is over, so that nothing has to wait for it.
+
+A workload counts as fixed if it is deleted, or has started a Pod that stays healthy for
+``recoveryTimeout``. That Pod must come from a new release, or run on another node. If the failure points to
+the revision, that node must have the same revision.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,18 @@
-"""Decides when a workload of a move has had its time, and whether it then goes back."""
+"""Decides when a workload of a move has had its time, and whether it then goes back.
+
+A Pod that runs without an error beside healthy moved Pods gets at least three times ``recoveryTimeout``.
+Unless it belongs to a StatefulSet, it also gets the time for the old Pod to stop.
+
+A Pod goes back only if that can help, so it stays in two cases:
+
+- It comes from a release in mid-move that works on no other node. It does go back if nothing works on the
+  successor, and another workload has failed there.
+- It reports no error, and an earlier Pod of its workload was just as unready after going back. For a single
+  replica, that applies only to the same machine image.
+
+The workload's other Pods then wait until that Pod is healthy. If none of them is on the old node, that node
+is deleted in the meantime.
+"""
 
 from __future__ import annotations
 

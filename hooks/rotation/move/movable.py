@@ -1,6 +1,9 @@
 """Decides which of a node's Pods noderotation evicts itself. Karpenter drains all others afterwards.
 
 A Pod is moved only if its replacement can be watched, and could be sent back.
+
+An unready Pod is evicted only if it keeps the other Pods of its workload from moving, or if it has
+``do-not-disrupt`` and ``move-in-window`` in a repair or under ``rotate --now``.
 """
 
 from __future__ import annotations

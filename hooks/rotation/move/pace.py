@@ -2,6 +2,10 @@
 
 The first Pod of a move is its scout, and goes alone. Then each workload loses one Pod. Once a replacement is
 healthy, a quarter of its Pods may be missing, as in a rolling update with default settings.
+
+A Pod whose eviction is an outage waits until a moved Pod is healthy on the successor, or else goes alone.
+The next such Pod follows when its containers run. Critical Pods follow the others, and a Pod that could not
+go back is the last.
 """
 
 from __future__ import annotations

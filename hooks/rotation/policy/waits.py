@@ -2,6 +2,13 @@
 
 :meth:`hooks.rotation.policy.timetable.Timetable.next_attempt` combines them, and cuts them short for a node
 that is running out of time. :mod:`hooks.rotation.trust.returns` ends a wait whose evidence is gone.
+
+- A newer revision ends a wait, unless the workload has a fault of its own. If no node has the failed
+  revision, one successor is launched in each window to look for a newer one.
+- In a node's last window, it is tried again after ``retryBackoff``, which doubles with each return. A
+  workload that the attempt took down for a fault of its own gets only one move in a window. So does a
+  revision that is at fault, but a successor looks for a newer one after each back-off.
+- The drift deadline ends a wait unless the revision is at fault, and the count of returns begins again.
 """
 
 from __future__ import annotations

@@ -1,6 +1,10 @@
 """Tells a rotation what the other rotations of a shared workload have done to that workload.
 
 No Pod shows which node it replaces, so a rotation could take another's Pods for its own.
+
+Such rotations therefore await as many Ready Pods as before the first of them, apart from old Pods that have
+failed by themselves. A failure is evidence against a new image only for the move on whose successor the Pod
+fails.
 """
 
 from __future__ import annotations

@@ -2,6 +2,11 @@
 
 Each step first stores the move's record on the old NodeClaim, and acts afterwards.
 :mod:`hooks.rotation.steps.way_back` takes over if the move stops or a Pod fails.
+
+If an evicted Pod is still Terminating a minute after its grace period, and no replacement can start,
+nothing can go back, and only the deletion of the old node frees that Pod. If its workload is down or has
+further Pods there, the node is deleted as soon as the checks pass. Otherwise the other workloads move
+first.
 """
 
 from __future__ import annotations

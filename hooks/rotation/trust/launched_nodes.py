@@ -1,6 +1,12 @@
 """Judges an untested revision on the nodes that Karpenter has launched by itself, as for a scale-up.
 
 No rotation has put Pods on such a node, so nothing is stored about it. The old nodes are the control group.
+
+A Pod that has failed for long enough counts against the revision if all of this is true:
+
+- The same version of its workload is Ready on a Drifted node, and fails on none.
+- More of the workload's Pods fail on the new nodes than work there.
+- The workload did not lack Ready Pods before the launch, as one with a leader does.
 """
 
 from __future__ import annotations

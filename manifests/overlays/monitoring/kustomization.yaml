@@ -1,4 +1,4 @@
-# Adds scraping, alerts and a dashboard to a cluster that runs the Prometheus operator. See docs/guides/monitoring.md.
+# Adds scraping, alerts and a dashboard to a cluster that runs the Prometheus operator. See docs/guides/on-call.md#monitoring.
 #
 # This overlay does not include `manifests`, because kustomize does not let a directory include its parent. Apply
 # both, or list both under `resources:` in your own overlay. You can combine this overlay with the other overlays.

@@ -1,5 +1,5 @@
 # Allows Prometheus to reach the metrics port of both servers, in addition to the traffic that their own
-# NetworkPolicies allow. If your Prometheus has another namespace or label, see docs/guides/monitoring.md.
+# NetworkPolicies allow. If your Prometheus has another namespace or label, see docs/guides/on-call.md#monitoring.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -273,6 +273,7 @@ def workload_fields(report: Report, workload: Workload) -> dict[str, object]:
         "namespace": workload.namespace,
         "kind": workload.kind,
         "name": workload.name,
+        # The evictions of the workload's Pods with noderotation.
         "moves": moves(report.comparison.expected),
         "movesWithKarpenterAlone": moves(report.comparison.alone),
     }

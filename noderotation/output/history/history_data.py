@@ -54,9 +54,13 @@ def history_json(history: History) -> dict[str, object]:
     return {
         "since": history.period.since,
         "until": history.period.until,
+        # The number of records with each outcome.
         "outcomes": dict(sorted(Counter(r.outcome.value for r in history.records).items())),
+        # The periods that the history may not cover.
         "gaps": [unknown_json(each) for each in history.unknowns],
+        # Each entry also has the fields of an entry of a NodeInventory's `spec.incidents`.
         "incidents": [incident_json(each) for each in history.incidents],
         "notes": list(history.notes),
+        # The records, oldest first. Each also has the fields of a RotationRecord's `spec`.
         "records": [{"name": record_name(record), **to_json(record)} for record in history.records],
     }

@@ -421,12 +421,18 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
         "at": suggestion.now,
         "until": suggestion.now + suggestion.span,
         "summary": {
+            # The number of nodes that still expire under the suggested policies.
             "missed": suggestion.expiring,
+            # The number of nodes that expire if you change nothing.
             "missedWithoutChanges": suggestion.expiring_today,
+            # The NodePools that you must change.
             "dependsOnChangesTo": _dependent_pools(suggestion),
         },
         "nextImage": {
+            # The time until the last rotation for an image that is released now. Null if the forecast ends
+            # before that.
             "secondsByNodePool": dict(suggestion.next_image.times),
+            # The number of nodes that those times leave out.
             "blockedNodes": suggestion.next_image.blocked,
             "message": suggestion.next_image.sentences,
         },
@@ -435,7 +441,9 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             "withoutChanges": measure_fields(suggestion.comparison.alone.total),
             "suggested": measure_fields(suggestion.comparison.expected.total),
         },
+        # The RotationPolicies.
         "policies": [policy_manifest(suggestion, draft) for draft in suggestion.drafts],
+        # The suggested policy of each NodePool, and when its simulation ends.
         "nodePools": [
             {
                 "nodePool": each.pool.name,
@@ -448,6 +456,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
         ],
         "steps": [
             {
+                # `changeNodePools`, `install` or `applyPolicies`. The steps are in their order.
                 "action": step.action,
                 "required": step.required,
                 "message": ". ".join((step.message, *git_edits(step))),
@@ -462,6 +471,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
                 "required": change.required,
                 "driftsNodes": change.drifts,
                 "message": f"{change.purpose}.",
+                # A JSON merge patch.
                 "patch": change.patch,
                 "command": change.command,
             }
@@ -470,6 +480,8 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
         "unsolved": [
             {
                 "nodePool": problem.pool,
+                # `expires`, `atRisk` (only in the pessimistic forecast), `forced` (drained despite a risk
+                # to Pods), `unchanged` (the current policy stays) or `notRotated`.
                 "outcome": problem.outcome,
                 "reason": problem.code,
                 "message": causes.as_sentence(problem.meaning),
@@ -478,8 +490,10 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             }
             for problem in suggestion.problems
         ],
+        # What `check` will report even after the required changes to the NodePools.
         "findings": [finding_fields(row) for row in suggestion.findings],
         **failed_nodes.failed_fields(suggestion.failed),
+        # The pessimistic values with which the policies are tested.
         "margin": {
             "provisioningSeconds": slow.provisioning or ZERO,
             "drainSeconds": slow.drain or ZERO,

@@ -112,7 +112,7 @@ def command(
         try:
             outcome = _kept(demo, file)
             if output == "json":
-                click.echo(json.dumps(outcome.report.as_json(), indent=2))
+                click.echo(json.dumps(outcome.report.report_fields(), indent=2))
             else:
                 show_report(console, outcome.report)
                 if not no_page:

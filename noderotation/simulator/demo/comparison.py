@@ -34,7 +34,7 @@ class Figures:
     bad_image_unavailable_pods: int = 0
     """The highest number of Ready Pods that the workloads lacked at one time."""
 
-    def as_json(self) -> dict[str, int]:
+    def figure_fields(self) -> dict[str, int]:
         """Return the figures as whole numbers."""
         return {
             "nodesDrainedInWindow": self.drained_in_window,
@@ -55,11 +55,11 @@ class Comparison:
     noderotation: Figures
     karpenter_alone: Figures
 
-    def as_json(self) -> dict[str, Any]:
+    def comparison_fields(self) -> dict[str, Any]:
         """Return the member ``comparison`` of the demo's JSON output."""
         return {
-            "noderotation": self.noderotation.as_json(),
-            "karpenterAlone": self.karpenter_alone.as_json(),
+            "noderotation": self.noderotation.figure_fields(),
+            "karpenterAlone": self.karpenter_alone.figure_fields(),
         }
 
 

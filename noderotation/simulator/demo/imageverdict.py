@@ -28,7 +28,7 @@ class ImageOutcome:
     resumed: bool
     """Whether a RotationResumed Event followed the rollback."""
 
-    def as_json(self) -> dict[str, Any]:
+    def image_fields(self) -> dict[str, Any]:
         """Return the member ``badImage`` of the demo's JSON output."""
         return {
             "drainedNodeClaims": list(self.drained),

@@ -34,7 +34,7 @@ class MoveOutcome:
     return_message: str = ""
     """The message of the first MoveReturned Event, or empty if there was none."""
 
-    def as_json(self) -> dict[str, Any]:
+    def move_fields(self) -> dict[str, Any]:
         """Return the member ``moveFirst`` of the demo's JSON output."""
         return {
             "evictedPods": list(self.evicted),

@@ -36,7 +36,7 @@ class RotationReport:
     total: timedelta | None
     window: Window | None
 
-    def as_json(self) -> dict[str, Any]:
+    def rotation_fields(self) -> dict[str, Any]:
         """Return one entry of ``rotations``."""
         return {
             "nodeClaim": self.claim,
@@ -74,16 +74,18 @@ class Report:
         """Return how many nodes were replaced. A node whose rotation started twice counts once."""
         return len({one.claim for one in self.rotations if one.end is not None})
 
-    def as_json(self) -> dict[str, Any]:
+    def report_fields(self) -> dict[str, Any]:
         """Return what ``--output json`` prints."""
         return {
             "verdict": "pass" if self.verdict.is_pass else "fail",
             "violations": [str(one) for one in self.verdict.violations],
             "failedSyncs": self.failed_syncs,
-            "rotations": [rotation.as_json() for rotation in self.rotations],
-            "badImage": None if self.image is None else self.image.as_json(),
-            "moveFirst": None if self.move is None else self.move.as_json(),
-            "comparison": None if self.comparison is None else self.comparison.as_json(),
+            "rotations": [rotation.rotation_fields() for rotation in self.rotations],
+            # Null in the scenario `recommended`, in which `moveFirst` describes the way back.
+            "badImage": None if self.image is None else self.image.image_fields(),
+            "moveFirst": None if self.move is None else self.move.move_fields(),
+            # Null after a violation of a safety rule.
+            "comparison": None if self.comparison is None else self.comparison.comparison_fields(),
         }
 
 

@@ -1,4 +1,4 @@
-"""The graceful drain is installed, tried and removed by the commands that docs/guides/kustomize.md tells.
+"""The graceful drain is installed, tried and removed by the commands of docs/guides/install-options.md.
 
 The API server reaches a Service without any proxy, by its cluster address, and that is one of this
 machine's loopback. So the webhook's Service, its certificate and the authority that the API server is
@@ -42,7 +42,7 @@ from tests.support.waiting import wait_until
 
 CERT_MANAGER = "github.com/cert-manager/cert-manager"
 CRDS = ("certificates", "issuers")
-INSTALL = (ROOT / "docs" / "guides/kustomize.md").read_text()
+INSTALL = (ROOT / "docs" / "guides/install-options.md").read_text()
 TLS = "noderotation-eviction-tls"
 TRIAL = "drain-test"
 """The Deployment of the docs; also what its Node is called."""

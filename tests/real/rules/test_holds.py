@@ -17,12 +17,13 @@ from tests.support.checkout import ROOT
 from tests.support.notify.nights import NIGHTLY, THURSDAY, TwoServers, night
 from tests.support.real.prometheus import ALERT, CRITICAL_ALERTS, RealPrometheus, real_prometheus
 from tests.support.real.rules.promtool import evaluate
+from tests.support.repository.pages import section
 from tests.support.twin import catalogue, incidents
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
 from tests.support.twin.measures import EXPIRED, ROTATED, measure, outages
 from tests.support.twin.situations import NEVER, app, singles
 
-GUIDE = (ROOT / "docs" / "guides/on-call.md").read_text()
+GUIDE = section((ROOT / "docs/guides/on-call.md").read_text(), "Hold rotations during an incident")
 EXAMPLES = yaml.safe_load(GUIDE.split("```yaml\n")[1].split("```")[0])["spec"]["safety"][
     "holdWhile"
 ]

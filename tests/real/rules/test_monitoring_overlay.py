@@ -12,7 +12,8 @@ import yaml
 
 from tests.support.checkout import ROOT
 from tests.support.real.rules.promtool import rendered
-from tests.support.repository.monitoring_files import DASHBOARD, MONITORING
+from tests.support.real.shipped.shell import blocks
+from tests.support.repository.monitoring_files import DASHBOARD
 
 Named = dict[tuple[str, str], dict[str, Any]]
 
@@ -35,8 +36,7 @@ def test_it_brings_four_objects_and_the_dashboard_arrives_whole() -> None:
 
 
 def test_the_overlay_of_the_docs_stands_on_both_and_changes_what_it_says(tmp_path: Path) -> None:
-    blocks = [block.split("```")[0] for block in MONITORING.split("```yaml\n")[1:]]
-    (overlay,) = [block for block in blocks if "kind: Kustomization" in block]
+    (overlay,) = blocks("docs/guides/on-call.md", "yaml", "With kustomize")
     for name in ("manifests", "crds"):
         shutil.copytree(ROOT / name, tmp_path / name)
     (tmp_path / "ours").mkdir()

@@ -14,6 +14,7 @@ import yaml
 from hooks import names
 from tests.support.checkout import ROOT
 from tests.support.repository.manifest_files import DRAIN_OVERLAYS, MANIFESTS
+from tests.support.repository.pages import PAGES, section
 
 LOOPBACK = "http://127.0.0.1:18080"
 SERVICE = "http://noderotation-hooks.node-rotation-system.svc:8080"
@@ -116,11 +117,9 @@ def test_the_overlay_of_the_tests_differs_in_the_urls_alone() -> None:
 
 
 def overlays_of_the_docs() -> list[str]:
-    text = "".join(
-        (ROOT / "docs" / page).read_text() for page in ("guides/kustomize.md", "guides/on-call.md")
-    )
-    blocks = [block.split("```")[0] for block in text.split("```yaml\n")[1:]]
-    return [block for block in blocks if "kind: Kustomization" in block]
+    pages = {"install-options.md": "Changing it", "on-call.md": "Without Helm"}
+    text = "".join(section(PAGES[Path("docs/guides", name)], part) for name, part in pages.items())
+    return [block.split("```")[0] for block in text.split("```yaml\n")[1:]]
 
 
 def test_the_docs_show_overlays() -> None:

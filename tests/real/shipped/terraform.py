@@ -27,7 +27,7 @@ from tests.support.real.shipped.shell import Failed, Shell, blocks
 from tests.support.scenarios import manifests
 from tests.support.waiting import wait_until
 
-GUIDE = "docs/guides/gitops.md", "Terraform"
+GUIDE = "docs/guides/install-options.md", "Terraform"
 PROVIDERS = ("helm", "kubernetes")
 POOL = "api"
 LEASE_SECONDS = 180

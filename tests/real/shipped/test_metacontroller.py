@@ -11,7 +11,7 @@ import pytest
 from tests.support.checkout import PREVIOUS_RELEASE, ROOT
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.shapes import node
-from tests.support.real.shipped.following import AS_ENGINE, KUSTOMIZE, await_kinds
+from tests.support.real.shipped.following import AS_ENGINE, OPTIONS, await_kinds
 from tests.support.real.shipped.shell import Failed, Shell
 from tests.support.repository.manifest_files import HOOKS, SYSTEM
 
@@ -91,7 +91,7 @@ def test_the_release_manages_the_controllers_and_never_changes_the_crds(user: Sh
     assert controllers(user) == {*ROTATION, "graceful-drain"}
     assert identities(user, "statefulsets -A") == []
     assert identities(user, CRDS) == crds
-    user.follow(KUSTOMIZE, "Install Metacontroller")
+    user.follow(OPTIONS, "Install Metacontroller")
 
 
 def test_a_post_renderer_accepts_the_hooks(user: Shell) -> None:
@@ -117,7 +117,7 @@ def test_the_chart_lists_the_workloads_once(user: Shell) -> None:
 
 
 def test_an_upgrade_from_the_previous_release_keeps_a_separate_metacontroller(user: Shell) -> None:
-    user.follow(KUSTOMIZE, "Install Metacontroller")
+    user.follow(OPTIONS, "Install Metacontroller")
     await_kinds(user)
     objects = f"{CRDS} clusterrole/noderotation-metacontroller -n metacontroller sts/metacontroller"
     before = identities(user, objects)

@@ -18,9 +18,8 @@ from tests.support.real.e2e.programs import aws_provider_source, source
 from tests.support.real.e2e.world import World
 from tests.support.real.shipped.following import (
     AS_ENGINE,
-    HELM,
-    KUSTOMIZE,
     LONGEST,
+    OPTIONS,
     PRODUCTION,
     SECURITY,
     START,
@@ -77,7 +76,7 @@ class Trial:
         """Configure the NodePool by hand, and verify the disruption budgets."""
         self.world.await_settled()
         budgets = self.world.pool()["spec"]["disruption"]["budgets"]
-        self.user.follow(KUSTOMIZE, "Write a policy")
+        self.user.follow(OPTIONS, "Write a policy")
         wait_until(
             "drift is blocked", lambda: parse_nodepool(self.world.pool()).drift_is_held, LONGEST
         )
@@ -104,7 +103,7 @@ class Trial:
 
 @pytest.fixture(scope="module")
 def trial(kubelet: Kubelet, user: Shell, world: World) -> Trial:
-    user.follow(KUSTOMIZE, "Install Metacontroller")
+    user.follow(OPTIONS, "Install Metacontroller")
     await_kinds(user)
     return Trial(user, world, kubelet)
 
@@ -114,7 +113,7 @@ def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(
 ) -> None:
     user, world = trial.user, trial.world
     install = blocks(START, "sh", "Install")[1].strip()
-    policies = {"policies": yaml.safe_load(*blocks(HELM, "yaml", "Values"))["policies"]}
+    policies = {"policies": yaml.safe_load(*blocks(OPTIONS, "yaml", "Values"))["policies"]}
     user.run("cat >values.yaml", yaml.safe_dump(policies))
     with pytest.raises(Failed, match="Install with --set policies=null"):
         user.run(f"{install} -f values.yaml")
@@ -163,7 +162,7 @@ def verify_graceful_drain(user: Shell) -> None:
     eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": PROBE_POD}}
     probe = f"kubectl create --raw '{path}' -f - 2>&1 || true", json.dumps(eviction)
     wait_until("the webhook answers", lambda: PROBE_ANSWER in user.run(*probe), LONGEST)
-    (commands,) = blocks(KUSTOMIZE, "sh", "Does the graceful drain work?")
+    (commands,) = blocks(OPTIONS, "sh", "Does the graceful drain work?")
     assert "is delayed while a rolling restart" in user.run(f"set +e; exec 2>&1; {commands}")
 
 
@@ -187,7 +186,7 @@ def verify_by_doctor(user: Shell, plane: ControlPlane) -> None:
         "kubectl create clusterrolebinding doctor --clusterrole=doctor --serviceaccount=default:doctor"
     )
     config = plane.credentials.kubeconfig_of("doctor", user.run("kubectl create token doctor"))
-    (command,) = blocks(KUSTOMIZE, "sh", "Verify the installation")
+    (command,) = blocks(OPTIONS, "sh", "Verify the installation")
     report = json.loads(user.run(f"KUBECONFIG={config} {command.strip()} --output json || true"))
     checks = {one["check"]: one["status"] for one in report["checks"]}
     assert checks.keys() >= {"eviction-webhook", "policy-status", "nodeclaim-delete"}
@@ -247,15 +246,15 @@ def test_metacontroller_is_no_administrator(trial: Trial) -> None:
 
 def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user = trial.user
-    user.follow(KUSTOMIZE, "With kustomize")
-    user.follow(KUSTOMIZE, "Allowing evictions")
-    user.follow(KUSTOMIZE, "Allowing patches of NodePools")
+    user.follow(OPTIONS, "With kustomize")
+    user.follow(OPTIONS, "Allowing evictions")
+    user.follow(OPTIONS, "Allowing patches of NodePools")
     user.follow(PRODUCTION, "Does it work?")
     trial.configure()
     old = trial.begin()
     user.follow(UPGRADE, "Upgrade with kustomize")
     take_secret_access_away(trial)
-    user.follow(KUSTOMIZE, "Stop it")
+    user.follow(OPTIONS, "Stop it")
     wait_until("the rollback", lambda: not trial.anchor(), LONGEST)
     assert trial.world.claims() == [old]
     assert "unschedulable" not in trial.world.node_of(old)["spec"]

@@ -56,7 +56,7 @@ def test_installed_from_git_it_rotates_a_pool_among_strangers(
 
 
 def test_bash_completes_commands(shell: Shell) -> None:
-    (setup,) = blocks("docs/reference/commands.md", "sh", "Shell completion")
+    (setup,) = blocks("docs/guides/commands.md", "sh", "Shell completion")
     ask = "COMP_WORDS=(noderotation che); COMP_CWORD=1; _noderotation_completion noderotation"
     assert shell.run(f'{setup}{ask}; echo "${{COMPREPLY[@]}}"') == "check"
 

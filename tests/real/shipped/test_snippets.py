@@ -64,7 +64,7 @@ def assert_recommended(rendered: str) -> None:
 
 
 def test_the_remote_base_is_the_manifests(shell: Shell) -> None:
-    (given,) = blocks("docs/guides/gitops.md", "yaml", "A remote base")
+    (given,) = blocks("docs/guides/install-options.md", "yaml", "A remote base")
     given = re.sub(r"ref=\S+", f"ref=v{VERSION}", given)
     remote = shell.run("mkdir far; cat >far/kustomization.yaml; kubectl kustomize far", given)
     local = shell.run("kubectl kustomize manifests/overlays/recommended")
@@ -72,14 +72,16 @@ def test_the_remote_base_is_the_manifests(shell: Shell) -> None:
 
 
 def test_argo_cd_s_application_renders_the_same_each_time(shell: Shell) -> None:
-    source = yaml.safe_load(blocks("docs/guides/gitops.md", "yaml", "Argo CD")[0])["spec"]["source"]
+    source = yaml.safe_load(blocks("docs/guides/install-options.md", "yaml", "Argo CD")[0])["spec"][
+        "source"
+    ]
     render = f"helm template {source['path']} -f -", yaml.safe_dump(source["helm"]["valuesObject"])
     assert shell.run(*render) == shell.run(*render)
     assert_recommended(shell.run(*render))
 
 
 def test_flux_finds_its_path_and_image(shell: Shell) -> None:
-    ours, policies = yaml.safe_load_all(blocks("docs/guides/gitops.md", "yaml", "Flux")[0])
+    ours, policies = yaml.safe_load_all(blocks("docs/guides/install-options.md", "yaml", "Flux")[0])
     (image,) = ours["spec"]["images"]
     assert f"image: {image['name']}:" in shell.run(f"kubectl kustomize {ours['spec']['path']}")
     assert_recommended(shell.run(f"kubectl kustomize {ours['spec']['path']}"))
@@ -93,7 +95,9 @@ def test_flux_finds_its_path_and_image(shell: Shell) -> None:
 
 
 def test_the_helm_release_renders_and_has_what_its_hooks_need(shell: Shell) -> None:
-    spec = yaml.safe_load(blocks("docs/guides/gitops.md", "yaml", "With a HelmRelease")[0])["spec"]
+    spec = yaml.safe_load(
+        blocks("docs/guides/install-options.md", "yaml", "With a HelmRelease")[0]
+    )["spec"]
     assert_recommended(shell.run("helm template build/chart -f -", yaml.safe_dump(spec["values"])))
     assert (spec["persistentClient"], spec["waitStrategy"]) == (False, {"name": "legacy"})
 
@@ -111,7 +115,7 @@ def test_the_helm_release_renders_and_has_what_its_hooks_need(shell: Shell) -> N
     ],
 )
 def test_argo_cd_s_health_follows_ready(status: str, health: str) -> None:
-    (script,) = yaml.safe_load(blocks("docs/guides/gitops.md", "yaml", "Argo CD")[1])[
+    (script,) = yaml.safe_load(blocks("docs/guides/install-options.md", "yaml", "Argo CD")[1])[
         "data"
     ].values()
     policy = f"obj = {{metadata={{generation=2}}, status={status}}}"

@@ -81,7 +81,7 @@ def test_failed_calls_of_the_hooks_come_first() -> None:
     other = Change(1, 1, "Event", "ADDED", {"metadata": {"name": "x"}, "reason": "Else"})
     changes = [failed("a", 1), failed("a", 3), failed("b", 1), other]
     told = report(FAILED, BEGIN, schedule.WINDOWS, changes)
-    assert told.as_json()["failedSyncs"] == 4
+    assert told.report_fields()["failedSyncs"] == 4
     on = console(terminal=False)
     show_report(on, told)
     lines = written(on).splitlines()
@@ -113,7 +113,7 @@ def test_the_report_tells_three_violations_of_a_kind_and_counts_the_others() -> 
 
 
 def test_the_report_as_json() -> None:
-    assert report(FAILED, BEGIN, schedule.WINDOWS).as_json() == {
+    assert report(FAILED, BEGIN, schedule.WINDOWS).report_fields() == {
         "verdict": "fail",
         "violations": ["one_at_a_time: a and b are being deleted at once", "x: y"],
         "failedSyncs": 0,

@@ -386,7 +386,7 @@ def test_the_summary_follows_the_rotations_and_fits_on_one_screen(text: Ran) -> 
 
 def test_the_comparison_is_measured_from_the_history(data: Ran) -> None:
     ours = data.said["comparison"]["noderotation"]
-    assert ours == measure(data.changes).as_json()
+    assert ours == measure(data.changes).figure_fields()
     assert (ours["nodesDrainedInWindow"], ours["nodesDrainedWithoutReplacement"]) == (12, 0)
     assert (ours["singleReplicaDownSeconds"], ours["badImageNodesDrained"]) == (0, 1)
     assert ours["nodesCreated"] == len(data.said["rotations"])

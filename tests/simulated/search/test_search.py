@@ -1,4 +1,4 @@
-"""The promises of docs/development/rotation.md, on every state that a few disturbances lead to.
+"""The promises of docs/development/promises.md, on every state that a few disturbances lead to.
 
 The real decide, the real writes and the real answers, on a pool with two claims that are due; see
 :mod:`tests.support.search.explore`. ``make search`` runs it. ``NODEROTATION_SEARCH=1`` asks for one more

@@ -14,7 +14,7 @@ from tests.support.twin.playing import play
 from tests.support.twin.situations import app, counts
 from tests.support.twin.variants import Variant
 
-MEASUREMENTS = (ROOT / "docs" / "reference" / "measurements.md").read_text()
+MEASUREMENTS = (ROOT / "tests/simulated/twin/README.md").read_text()
 
 
 def morning_peak(it: App) -> None:

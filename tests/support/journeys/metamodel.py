@@ -1,8 +1,8 @@
 """Metacontroller as a model: requests that may be stale, answers applied in its order.
 
-As docs/development/metacontroller.md tells: the parent first, with the resourceVersion of the cache, and
-only if something changes (a conflict ends it silently); then attachments, those left out deleted,
-those newly listed created, existing ones never changed.
+As docs/development/architecture.md#metacontroller tells: the parent first, with the resourceVersion of the
+cache, and only if something changes (a conflict ends it silently); then attachments, those left out
+deleted, those newly listed created, existing ones never changed.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """A walk: passes of the real hook and steps of its environment, with the promises watched.
 
-The promises are those of docs/development/rotation.md, judged here in words of their own, so that
+The promises are those of docs/development/promises.md, judged here in words of their own, so that
 a mistake in the software's predicates is not repeated by the test.
 """
 

@@ -20,7 +20,6 @@ RECORDS = {rule["record"]: rule for rule in RULES if "record" in rule}
 DASHBOARD: dict[str, Any] = json.loads((FOLDER / "noderotation.json").read_text())
 PANELS: list[dict[str, Any]] = [panel for panel in DASHBOARD["panels"] if panel["type"] != "row"]
 RUNBOOK = (ROOT / "docs" / "runbook.md").read_text()
-MONITORING = (ROOT / "docs" / "guides/monitoring.md").read_text()
 OBSERVABILITY = (ROOT / "docs" / "reference/observability.md").read_text()
 
 

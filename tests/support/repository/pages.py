@@ -8,13 +8,16 @@ from tests.support.checkout import ROOT
 
 PAGES = {
     path.relative_to(ROOT): path.read_text()
-    for path in (ROOT / "README.md", ROOT / "CHANGELOG.md", *(ROOT / "docs").rglob("*.md"))
+    for pattern in ("*.md", "docs/**/*.md", "benchmarks/**/*.md", "tests/**/*.md")
+    for path in sorted(ROOT.glob(pattern))
 }
 
 
 def section(text: str, heading: str) -> str:
-    """What stands below a heading, up to the next one of its level."""
-    return text.split(f"\n## {heading}\n")[1].split("\n## ", maxsplit=1)[0]
+    """Return the text below a heading, up to the next heading of the same or a higher level."""
+    found = re.search(rf"\n(##+) {re.escape(heading)}\n", text)
+    assert found, heading
+    return re.split(rf"\n#{{2,{len(found[1])}}} ", text[found.end() :], maxsplit=1)[0]
 
 
 def anchors(text: str) -> set[str]:

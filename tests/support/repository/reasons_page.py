@@ -1,4 +1,4 @@
-"""Reads docs/reference/reasons.md, and generates the rows from the table of reasons (``make reasons``).
+"""Reads docs/reference/reasons.md, and generates the rows from the table of reasons (``make reference``).
 
 The manual can say more than the commands do. The generator keeps what follows ``<br>`` in a reason's row.
 """
@@ -68,7 +68,3 @@ def _event_rows() -> list[str]:
             kinds = ", ".join(kind for kind, on in _KINDS.items() if on & event.on)
             groups.setdefault(f"{kinds} | {event.type}", []).append(f"`{reason}`")
     return [f"| {', '.join(group)} | {cells} |" for cells, group in groups.items()]
-
-
-if __name__ == "__main__":
-    PATH.write_text(generate(REASONS), encoding="utf-8")

@@ -1,4 +1,4 @@
-"""The promises of docs/development/rotation.md, in words of their own, judged as things happen.
+"""The promises of docs/development/promises.md, in words of their own, judged as things happen.
 
 Nothing here asks the software: a mistake in its predicates must not be repeated. Each function
 looks at one thing that is about to be so, raises :class:`Broken`, or gives the state with what has
@@ -60,7 +60,7 @@ def _anchors(state: State, claim: Thing) -> bool:
 def deleted(state: State, job: Job, claim: Thing) -> State:
     """A claim is about to be deleted by us (``claim``: as it will be).
 
-    A race of milliseconds is known and accepted (docs/development/rotation.md): a pass that timed out
+    A race of milliseconds is known and accepted (docs/development/promises.md): a pass that timed out
     deletes between the decision of a newer pass to take that decision or the anchor back, and the
     landing of that. Each was right when it looked. What counts then may be no success: an expiry,
     if the claim is gone before the next pass, or nothing.

@@ -190,7 +190,7 @@ def _is_stopped(run: Timeline, pool: str, at: datetime) -> bool:
 def _keeps_its_node(run: Timeline, pod: Obj, at: datetime) -> bool:
     """Return whether the Pod is a reason to skip its node.
 
-    See docs/reference/safety.md#nodes-that-are-skipped, and docs/reference/limits.md#nodes-still-expire.
+    See docs/reference/safety.md#nodes-that-are-skipped, and docs/evaluate.md#nodes-still-expire.
     """
     if is_terminating(pod) or run.is_blocked(pod, at) or has_local_volume(pod):
         return True

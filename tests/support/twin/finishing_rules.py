@@ -66,7 +66,7 @@ def hours_to_patch_movable_nodes(run: Timeline) -> float:
 def _is_excuse(run: Timeline, pod: Obj, at: datetime) -> bool:
     """Return whether the Pod cannot start elsewhere, or may never be forced.
 
-    See docs/reference/limits.md#an-app-that-cannot-start-elsewhere-keeps-its-node-unpatched. Without a
+    See docs/evaluate.md#an-app-that-cannot-start-elsewhere-keeps-its-node-unpatched. Without a
     ``terminationGracePeriod``, a forced drain could not finish (docs/reference/safety.md#the-last-chance).
     """
     image = pod["spec"]["containers"][0]["image"]

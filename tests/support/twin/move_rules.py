@@ -75,7 +75,7 @@ def limit_of(run: Timeline, outage: Outage) -> str | None:
 
 
 def _has_expired_during_the_move(run: Timeline, outage: Outage) -> bool:
-    """Return whether the old node expired in mid-move. See docs/reference/limits.md#nodes-still-expire."""
+    """Return whether the old node expired in mid-move. See docs/evaluate.md#nodes-still-expire."""
     expiries = {(drain.node, drain.at) for drain in run.drains if drain.expired}
     moves = (move for move in run.moves if move.at <= outage.period.start <= move.end)
     return any((move.node, move.end) in expiries for move in moves if outage.app in move.apps)
@@ -109,7 +109,7 @@ def _has_lost_its_tag(run: Timeline, outage: Outage) -> bool:
 def _can_start_on_no_node(run: Timeline, outage: Outage) -> bool:
     """Return whether a replacement went back to the old node, and hung there for a fault of its own.
 
-    See docs/reference/limits.md#an-app-that-cannot-start-elsewhere-keeps-its-node-unpatched.
+    See docs/evaluate.md#an-app-that-cannot-start-elsewhere-keeps-its-node-unpatched.
     """
     replacements = _replacements_on_old_node(run, outage)
     return any(life.first(_never_starts) for life in replacements)

@@ -65,7 +65,7 @@ def uncalled_pages(run: Timeline) -> list[Page]:
     """Return noderotation's pages without an outage that they name, a bad node, or a stuck node's expiry.
 
     The rule knows the faults of the run, and reads nothing that noderotation has concluded. See
-    docs/reference/limits.md#it-can-page-while-nothing-is-down.
+    docs/evaluate.md#it-can-page-while-nothing-is-down.
     """
     down = list(outages(run))
     uncalled = []

@@ -172,7 +172,7 @@ def _is_failed_replacement(stop: Stop, move: Move) -> bool:
 def _was_lasting(run: Timeline, stop: Stop, drain: Drain) -> bool:
     """Return whether the Pod's blocker was permanent, or had lasted for so long that it looked permanent.
 
-    See docs/reference/safety.md#the-last-chance and docs/reference/limits.md#nodes-still-expire.
+    See docs/reference/safety.md#the-last-chance and docs/evaluate.md#nodes-still-expire.
     """
     if stop.app in run.declared(LASTING):
         return True
@@ -299,7 +299,7 @@ def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
 def _was_doomed(run: Timeline, pod: Obj) -> bool:
     """Return whether its Node breaks the Pod, and a soak could have shown that before the Pod's creation.
 
-    A soak misses a fault if its day is quiet. See docs/reference/limits.md#a-bad-image-can-get-through.
+    A soak misses a fault if its day is quiet. See docs/evaluate.md#a-bad-image-can-get-through.
     """
     node = run.bad_nodes[node_of(pod)][-1].obj
     hidden_until = annotations_of(node).get(DORMANT)
@@ -363,7 +363,7 @@ def _cost_of_bad_nodes(run: Timeline) -> Iterator[str]:
 def _untimely_rotations(run: Timeline) -> Iterator[str]:
     """Yield each rotation that started outside the windows, or that gained nothing.
 
-    A user's request needs neither (docs/reference/commands.md#rotate-outside-the-windows). The rotation of a
+    A user's request needs neither (docs/guides/commands.md#rotate-outside-the-windows). The rotation of a
     Drifted node gains its image, under ``rotateDrifted`` or in docs/reference/safety.md#halt-and-resume.
     """
     cluster = run.cluster
@@ -441,7 +441,7 @@ def _frees_a_dead_pod(run: Timeline, attempt: Attempt) -> bool:
     """Return whether the node was Drifted, and a PDB kept a dead Pod there that may need the new image.
 
     That Pod must have failed in the 12 hours before the drift, unless no Pod works on the node. See
-    docs/reference/limits.md#a-pdb-can-get-healthy-pods-moved-by-day. ``healthy_pods_stopped_by_day`` counts
+    docs/evaluate.md#a-pdb-can-get-healthy-pods-moved-by-day. ``healthy_pods_stopped_by_day`` counts
     the cost.
     """
     moment = attempt.at + timedelta.resolution
@@ -515,7 +515,7 @@ def _write_loops(run: Timeline) -> Iterator[str]:
 def _follows_a_consolidation(run: Timeline, launch: StoreEvent) -> bool:
     """Return whether Karpenter has just consolidated a node that noderotation had nothing to do with.
 
-    The simulated consolidation can loop by itself. See docs/development/testing.md#the-twin-test.
+    The simulated consolidation can loop by itself. See tests/simulated/twin/README.md.
     """
     pool = pool_of(launch.obj)
     if anchors(run.pool(pool).before(launch.at)):

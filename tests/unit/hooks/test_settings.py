@@ -1,8 +1,7 @@
-"""The settings: defaults, grammar, and the table of them in docs/reference/commands.md."""
+"""The settings: their defaults and their grammar."""
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
@@ -12,15 +11,11 @@ import pytest
 from hooks.settings import (
     OPTIONS,
     Only,
-    Option,
     Settings,
     SettingsError,
-    options_of,
     read_settings,
 )
-from tests.support.checkout import ROOT
 
-PAGE = ROOT / "docs" / "reference/commands.md"
 TOKEN = {"NODEROTATION_TOKEN_FILE": "/run/token"}
 DEFAULTS = Settings(
     token_file=Path("/run/token"),
@@ -222,37 +217,6 @@ def test_the_eviction_server_listens_on_two_ports(text: str, wanted: str) -> Non
 
 def test_two_seconds_of_the_hook_timeout_are_left_for_the_answer() -> None:
     assert DEFAULTS.write_time == timedelta(seconds=8)
-
-
-def test_the_docs_tell_each_setting_its_default_and_meaning() -> None:
-    rows = re.findall(
-        r"^\| `(NODEROTATION_\w+)` \| (.+?) \| (.+) \|$", PAGE.read_text(), re.MULTILINE
-    )
-    both = zip(OPTIONS, options_of(Only.EVICTION), strict=True)
-    assert rows == [
-        (
-            hook.variable,
-            shown_for_both(hook, eviction),
-            hook.meaning,
-        )
-        for hook, eviction in both
-    ]
-
-
-def shown_for_both(hook: Option, eviction: Option) -> str:
-    if hook.default == eviction.default:
-        return shown(hook)
-    if (hook.default, eviction.default) == (None, ""):
-        return "required, except with `--only eviction`"
-    if (hook.default, eviction.default) == ("", None):
-        return "required only with `--only eviction`"
-    return f"{shown(hook)}, or {shown(eviction)} with `--only eviction`"
-
-
-def shown(option: Option) -> str:
-    if option.default is None:
-        return "required"
-    return f"`{option.default}`" if option.default else "none"
 
 
 @pytest.mark.parametrize(

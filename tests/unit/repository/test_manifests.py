@@ -264,7 +264,8 @@ def test_no_kustomization_sets_a_namespace_for_all() -> None:
 
 def test_the_paths_that_the_docs_name_exist() -> None:
     text = "".join(
-        (ROOT / "docs" / page).read_text() for page in ("guides/kustomize.md", "guides/upgrade.md")
+        (ROOT / "docs" / page).read_text()
+        for page in ("guides/install-options.md", "guides/upgrade.md")
     )
     named = set(re.findall(r"(?:-[fk] |`)((?:manifests|crds|examples)[\w./-]*)", text))
     assert {"manifests", "manifests/metacontroller", "manifests/hooks/namespace.yaml"} <= named
@@ -272,7 +273,7 @@ def test_the_paths_that_the_docs_name_exist() -> None:
 
 
 def test_the_docs_name_the_secret_as_the_controller_does() -> None:
-    text = (ROOT / "docs" / "guides/kustomize.md").read_text()
+    text = (ROOT / "docs" / "guides/install-options.md").read_text()
     created = re.findall(r"create secret generic (\S+) --namespace (\S+) --from-file=(\w+)=", text)
     assert set(created) == {("noderotation-hook-token", SYSTEM, "token")}
 

@@ -132,7 +132,8 @@ def test_the_placeholder_image_is_the_default_of_serve() -> None:
 
 @EITHER
 def test_probes_ask_the_routes_on_the_port_that_is_bound(name: str) -> None:
-    # The webhook must answer most of all while the API server doesn't (docs/development/drain.md).
+    # The webhook must answer most of all while the API server doesn't
+    # (docs/development/design.md#the-graceful-drain).
     ready = {HOOKS: names.READYZ, EVICTION: names.HEALTHZ}[name]
     given = container(name)
     probes = {key: given[key]["httpGet"] for key in given if key.endswith("Probe")}

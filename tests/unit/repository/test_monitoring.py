@@ -31,13 +31,7 @@ from tests.support.repository.monitoring_files import (
 
 WIDTH = 24
 """The number of columns in a Grafana dashboard."""
-PARTS = (
-    "Meaning:",
-    "Urgency:",
-    "Diagnosis:",
-    "Causes and fixes:",
-    "After the fix:",
-)
+PARTS = ("Cause:", "Fix:")
 """The parts of the runbook's section about an alert that is not critical, in order."""
 CRITICAL = [name for name, rule in ALERTS.items() if rule["labels"]["severity"] == "critical"]
 RELEASED_ANCHORS = """
@@ -199,11 +193,9 @@ def test_the_section_of_a_critical_alert_begins_with_what_is_down_and_one_step(a
 
 
 @pytest.mark.parametrize("alert", [each for each in ALERTS if each not in CRITICAL])
-def test_each_other_section_has_all_parts_and_commands_to_diagnose(alert: str) -> None:
+def test_each_other_section_has_a_cause_and_a_fix(alert: str) -> None:
     section = section_of(alert)
-    assert tuple(re.findall(r"^\*\*(.*?)\*\*", section, re.MULTILINE)) == PARTS
-    diagnosis = section.split(PARTS[2])[1].split(PARTS[3])[0]
-    assert re.search(r"^kubectl ", diagnosis, re.MULTILINE)
+    assert tuple(re.findall(r"^\*\*([^*]*:)\*\*", section, re.MULTILINE)) == PARTS
 
 
 def test_the_groups_are_evaluated_in_one_rhythm_so_that_what_is_remembered_is_not_lost() -> None:

@@ -3,6 +3,10 @@
 A rotation onto an unproven revision is a canary. From the decision to delete the canary's node until its
 verification has ended, no other node of the NodePool is drained. No other rotation starts beside a canary
 either, so that few successors stand idle in the meantime.
+
+A node with Metacontroller's only Pod is the last choice for a canary, and so is one that runs only the Pods
+of Metacontroller and noderotation. Those Pods prove no revision. A node that was created after the first
+candidate became Drifted is not chosen, so that frequent images starve no node.
 """
 
 from __future__ import annotations

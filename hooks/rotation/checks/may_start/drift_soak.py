@@ -1,6 +1,9 @@
 """Limits a rollout to a tenth of the NodePool until the new revision has run for ``drift.soak``.
 
 The NodeClaims and their Pods show how far the soak has got, so nothing is stored.
+
+``drift.deadline`` ends the wait only if new images keep restarting the soak: a node that a window has added
+since then must have soaked, and be Drifted again.
 """
 
 from __future__ import annotations

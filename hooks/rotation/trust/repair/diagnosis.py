@@ -2,6 +2,25 @@
 
 Every new image makes nodes Drifted, and most clusters have an app that fails for its own reasons. An eviction
 costs such an app nothing, so it needs little evidence. A rotation moves healthy Pods, so it needs more.
+
+One Pod of each workload is evicted first. If a StatefulSet of three or more has no Ready Pod, all are
+evicted together, because one alone may lack its quorum. If the failure began after the drift, the newer
+image may be no better, so the NodePool loses only one Pod every 45 minutes until a current node runs a
+healthy Pod. An eviction in vain is repeated after 45 minutes only if the workload works on a current node,
+or a halt blames the node.
+
+A failing Pod is left alone in these cases:
+
+- Its workload has a fault of its own, fails on a current node, or lacked Pods three days before the drift.
+- A release is in progress, and another Pod of the workload works. That ends once an eviction has helped the
+  workload, or a neighbour.
+- It has crashed after a long run in the last three hours, and may be replaying a log.
+- It may be starting slowly. It gets twice the time that another replica has needed. If that is unknown, and
+  the Pod began to start after the drift, it gets three times ``recoveryTimeout``.
+- A move is going back, or the Pod has died during another workload's move.
+
+A moved Pod that is late on another Drifted node is evicted like any dead Pod, and is no evidence against
+the new image.
 """
 
 from __future__ import annotations

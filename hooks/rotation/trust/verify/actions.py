@@ -1,7 +1,4 @@
-"""Decides what each row of the verification's table stores and reports.
-
-The first line of each action's docstring is also the row's description in ``docs/development/rotation.md``.
-"""
+"""Decides what each row of the verification's table stores and reports."""
 
 from __future__ import annotations
 

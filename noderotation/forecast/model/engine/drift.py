@@ -1,6 +1,6 @@
 """Simulate Karpenter's own replacement of Drifted nodes, both alone and beside the rotations.
 
-``docs/guides/karpenter.md`` lists the rules. The caller simulates the expiries and rotations, and reports
+``docs/development/design.md`` has the rules. The caller simulates the expiries and rotations, and reports
 each of them here, because their drains use up the NodePool's disruption budgets too.
 """
 

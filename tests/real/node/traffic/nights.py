@@ -1,6 +1,6 @@
 """Counts the requests that fail while a real node is replaced. ``make e2e-requests`` runs this file.
 
-``docs/development/testing.md`` describes the method.
+``tests/real/node/README.md`` describes the method.
 """
 
 from __future__ import annotations

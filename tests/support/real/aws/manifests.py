@@ -12,7 +12,7 @@ from tests.support.real.shipped.shell import blocks
 from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.scenarios.recommended import recommended_policy
 
-GUIDE = "docs/guides/eks.md"
+GUIDE = "docs/guides/production.md"
 DAEMON_REQUESTS = {
     "aws-node": {"cpu": "50m"},
     "kube-proxy": {"cpu": "100m"},

@@ -16,7 +16,7 @@ def zone_at(hour: int) -> str:
     return f"Etc/GMT{-ahead:+d}"
 
 
-START, HELM, KUSTOMIZE = "docs/install.md", "docs/guides/helm.md", "docs/guides/kustomize.md"
+START, OPTIONS = "docs/install.md", "docs/guides/install-options.md"
 SECURITY, UPGRADE = "docs/reference/security.md", "docs/guides/upgrade.md"
 PRODUCTION = "docs/guides/production.md"
 AS_ENGINE = "--as system:serviceaccount:metacontroller:metacontroller"

@@ -113,7 +113,7 @@ def test_an_output_that_is_closed_hears_nothing(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_the_docs_have_a_heading_for_each_subcommand() -> None:
-    page = PAGES[Path("docs/reference/commands.md")]
+    page = PAGES[Path("docs/reference/flags.md")]
     assert [name for name in COMMANDS if f"\n## `{name}`\n" not in page] == []
 
 

@@ -58,7 +58,7 @@ def example() -> Result:
 
 
 def test_the_page_shows_real_output() -> None:
-    page, done = (EXAMPLE.parents[1] / "docs" / "guides/suggest.md").read_text(), example()
+    page, done = (EXAMPLE.parents[1] / "docs" / "guides/commands.md").read_text(), example()
     assert done.stdout in page, done.output
     assert done.stderr.startswith("# With these policies and the required steps, 1 node will")
     assert "# Drains in working hours                 16         0          better" in done.stderr

@@ -13,8 +13,10 @@ from tests.support.forecast.served import invoke_on, serving
 from tests.support.repository.monitoring_files import ALERTS, RUNBOOK
 from tests.support.repository.pages import PAGES
 
-FOUR_PAGES = "".join(
-    PAGES[Path(f"docs/{name}.md")] for name in ("evaluate", "install", "how-it-works", "operate")
+EVALUATE, LIMITS = PAGES[Path("docs/evaluate.md")].split("\n## Known limits\n")
+"""The index gives the limits a reading time of their own."""
+FOUR_PAGES = EVALUATE + "".join(
+    PAGES[Path(f"docs/{name}.md")] for name in ("install", "how-it-works", "operate")
 )
 COMMANDS = re.findall(
     r"(?m)(?:^ *|`)noderotation (?!.*CONTEXT)([^`#\n]+?) *(?:[`#]|$)",
@@ -35,6 +37,10 @@ def test_the_five_pages_take_twenty_minutes() -> None:
     sections = [RUNBOOK.split(f"## {name}\n")[1].split("\n##")[0] for name in critical]
     assert count_words(FOUR_PAGES) <= 2500
     assert count_words(FOUR_PAGES + "".join(sections)) <= 20 * WORDS_PER_MINUTE
+
+
+def test_the_limits_take_four_minutes() -> None:
+    assert count_words(LIMITS) <= 4 * WORDS_PER_MINUTE
 
 
 @pytest.mark.parametrize("term", TERMS.split("|"))

@@ -1,4 +1,4 @@
-"""The page about the history shows what the commands print, and names every field and code."""
+"""The docs show what `history` and `report` print, and name every field and code."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from noderotation.commands.main import group
 from noderotation.output.history.history_data import RECORD_COLUMNS
 from tests.support.checkout import ROOT
 
-PAGE = (ROOT / "docs" / "guides/history.md").read_text()
+PAGE = (ROOT / "docs" / "guides/commands.md").read_text()
+MEMBERS = (ROOT / "docs/reference/json.md").read_text()
 
 
 def printed(words: str) -> str:
@@ -20,8 +21,10 @@ def printed(words: str) -> str:
 
 
 def test_each_example_output_is_what_its_command_prints() -> None:
-    examples = re.findall(r"```sh\nnoderotation (.*)\n```\n\n```\n((?s:.*?))```", PAGE)
-    assert len(examples) == 4
+    examples = re.findall(
+        r"```sh\nnoderotation ((?:history|report).*)\n```\n\n```\n((?s:.*?))```", PAGE
+    )
+    assert len(examples) == 3
     assert [printed(words) for words, _ in examples] == [shown for _, shown in examples]
 
 
@@ -37,7 +40,9 @@ def test_every_member_and_column_is_described() -> None:
         gap["periods"][0],
     )
     members = {key for part in (*parts, json.loads(printed("history -o json"))) for key in part}
-    assert [name for name in (*members, *RECORD_COLUMNS) if f"`{name}`" not in PAGE] == []
+    assert [
+        name for name in (*members, *RECORD_COLUMNS) if not re.search(rf"`{name}(\[\])?`", MEMBERS)
+    ] == []
 
 
 def test_every_cause_and_gap_is_described() -> None:
@@ -46,4 +51,4 @@ def test_every_cause_and_gap_is_described() -> None:
     )
     codes = set(re.findall(r'(?:(?:AgeCause|Unknown|_about_nodes)\(\s*|: Final = )"(\w+)"', source))
     assert len(codes) > 10
-    assert [code for code in codes if f"`{code}`" not in PAGE] == []
+    assert [code for code in codes if f"`{code}`" not in PAGE + MEMBERS] == []

@@ -9,6 +9,9 @@ from click.testing import CliRunner
 
 from noderotation.commands.main import group
 from tests.support.checkout import ROOT
+from tests.support.repository.pages import section
+
+PAGE = (ROOT / "docs/guides/forecast.md").read_text()
 
 
 def test_every_line_of_example_output_is_printed() -> None:
@@ -17,7 +20,7 @@ def test_every_line_of_example_output_is_printed() -> None:
     printed = {
         line for words in commands for line in CliRunner().invoke(group, words).stdout.splitlines()
     }
-    blocks = (ROOT / "docs" / "guides/plan.md").read_text().split("```")[1::2]
+    blocks = PAGE.split("\n## Every node\n")[1].split("```")[1::2]
     shown = [line for block in blocks if block.startswith("\n") for line in block.splitlines()]
     assert len(shown) >= 20
     assert [line for line in shown if line not in printed] == []
@@ -27,7 +30,7 @@ def test_each_example_answer_is_printed_by_the_command_above_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
-    page = (ROOT / "docs" / "guides/questions.md").read_text()
+    page = section(PAGE, "Ask the plan a question")
     examples = re.findall(r"```sh\nnoderotation (.*)\n```\n\n```\n((?:.*\n)+?)```", page)
     assert len(examples) == 6
     for command, shown in examples:

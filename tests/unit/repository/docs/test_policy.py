@@ -41,7 +41,7 @@ def test_the_page_about_policies_tells_every_field_and_its_default() -> None:
 
 
 def test_the_page_about_the_status_tells_every_field_reason_and_phase() -> None:
-    text = (ROOT / "docs" / "reference/policy-status.md").read_text()
+    text = (ROOT / "docs" / "reference/policy.md").read_text()
     told = set(re.findall(r"`(?:\.status\.)?([A-Za-z.\[\]]+)`", text))
     status = schema()["properties"]["status"]["properties"]
     fields = {*status, *(f"pools[].{name}" for name in status["pools"]["items"]["properties"])}
@@ -55,7 +55,7 @@ def test_the_page_about_the_status_tells_every_field_reason_and_phase() -> None:
 
 def test_the_page_about_the_status_gives_the_source_of_every_column() -> None:
     text = section(
-        (ROOT / "docs" / "reference/policy-status.md").read_text(),
+        (ROOT / "docs" / "reference/policy.md").read_text(),
         "Columns of `kubectl get rotpol`",
     )
     (version,) = crd()["spec"]["versions"]

@@ -41,8 +41,8 @@ def test_the_table_is_short_and_was_measured() -> None:
 
 
 def test_there_are_ten_limits() -> None:
-    *limits, index = re.findall(r"(?m)^## (.*)", PAGES[Path("docs/reference/limits.md")])
-    assert (len(limits), index) == (10, "Limits of single features")
+    limits = section(PAGES[Path("docs/evaluate.md")], "Known limits")
+    assert len(re.findall(r"(?m)^### ", limits)) == 10
 
 
 def test_evaluate_quotes_the_comparison_with_tuned_karpenter() -> None:

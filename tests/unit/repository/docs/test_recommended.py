@@ -20,7 +20,7 @@ from tests.support.real.shipped.shell import blocks
 from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 from tests.support.repository.pages import PAGES
 
-BY_HAND = "docs/guides/kustomize.md"
+BY_HAND = "docs/guides/install-options.md"
 VALUES = {key: str(value).lower() for key, value in CHART_VALUES.items()}
 
 
@@ -76,7 +76,7 @@ def test_the_production_guide_ends_with_it() -> None:
     )
 
 
-@pytest.mark.parametrize("page", ["guides/eks.md", "guides/production.md"])
+@pytest.mark.parametrize("page", ["guides/production.md", "reference/measurements.md"])
 def test_a_platform_page_refers_to_it_and_has_no_policy_of_its_own(page: str) -> None:
     text = (ROOT / "docs" / page).read_text()
     assert "(../install.md#the-recommended-set-up)" in text
@@ -84,7 +84,7 @@ def test_a_platform_page_refers_to_it_and_has_no_policy_of_its_own(page: str) ->
 
 
 def test_the_helm_and_gitops_examples_have_it() -> None:
-    (values,) = map(yaml.safe_load, blocks("docs/guides/helm.md", "yaml", "Values"))
+    (values,) = map(yaml.safe_load, blocks("docs/guides/install-options.md", "yaml", "Values"))
     assert [settings_of(spec) for spec in values["policies"].values()] == [RECOMMENDED_SPEC]
     assert values["recommended"]
 

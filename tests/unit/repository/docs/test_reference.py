@@ -95,7 +95,7 @@ def test_the_guide_to_the_graceful_drain_names_the_cases_that_it_cannot_protect(
 def test_every_reason_of_a_condition_is_listed() -> None:
     listed = [row[2] for row in rows(section(REASONS, "Conditions of a RotationPolicy"))]
     assert listed == [*ReadyReason, names.VERIFICATION_HAS_FAILED, Reason.MOVE_RETURNED, ANY]
-    status = (ROOT / "docs/reference/policy-status.md").read_text()
+    status = (ROOT / "docs/reference/policy.md").read_text()
     assert {row[0] for row in rows(section(status, "Unprotected"))} == set(Obstacle)
 
 

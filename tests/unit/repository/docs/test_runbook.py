@@ -1,4 +1,4 @@
-"""Checks that the runbook and the monitoring guide cover every alert, and what an on-call engineer needs."""
+"""Checks that the runbook covers what an on-call engineer needs."""
 
 from __future__ import annotations
 
@@ -7,11 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.repository.monitoring_files import ALERTS, DASHBOARD
-from tests.support.repository.pages import PAGES, section
+from tests.support.repository.monitoring_files import ALERTS
+from tests.support.repository.pages import PAGES
 
 RUNBOOK = PAGES[Path("docs/runbook.md")]
-GUIDE = PAGES[Path("docs/guides/monitoring.md")]
 
 
 @pytest.mark.parametrize(
@@ -35,14 +34,7 @@ def test_the_runbook_lists_events_in_chronological_order() -> None:
     assert [command for command in commands if "--sort-by" not in command] == []
 
 
-def test_the_guide_lists_every_alert_with_its_severity_and_its_runbook_section() -> None:
-    rows = re.findall(r"^\| \[(\w+)\]\((.*?)\) \| (\w+) \|", section(GUIDE, "Alerts"), re.MULTILINE)
-    assert rows == [
-        (name, f"../runbook.md#{name.lower()}", rule["labels"]["severity"])
-        for name, rule in ALERTS.items()
-    ]
-
-
-def test_the_guide_lists_every_row_of_the_dashboard() -> None:
-    _header, *rows = re.findall(r"^\| (.*?) \|", section(GUIDE, "The dashboard"), re.MULTILINE)
-    assert rows == [panel["title"] for panel in DASHBOARD["panels"] if panel["type"] == "row"]
+def test_the_runbook_counts_the_alerts_that_have_no_nodepool() -> None:
+    texts = (" ".join(rule["annotations"].values()) for rule in ALERTS.values())
+    assert sum("$labels.nodepool" not in text for text in texts) == 4
+    assert "The four alerts that concern no single NodePool" in " ".join(RUNBOOK.split())
