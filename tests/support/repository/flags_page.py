@@ -90,7 +90,11 @@ def _flags_of(name: str) -> list[tuple[str, str]]:
 
 def _with_code(text: str) -> str:
     """Return the text with each flag in backticks, unless it is already part of a command."""
-    return re.sub(r"(`[^`]*`)|(--[a-z][a-z-]*)", lambda found: found[1] or f"`{found[2]}`", text)
+    return re.sub(
+        r"(`[^`]*`)|(--only eviction|--output [a-z]+|--[a-z][a-z-]*)",
+        lambda found: found[1] or f"`{found[2]}`",
+        text,
+    )
 
 
 def _setting(hook: Option, eviction: Option) -> tuple[str, str, str]:

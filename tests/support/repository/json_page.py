@@ -16,10 +16,12 @@ in the code. -->
 
 With `--output json`, a command prints one object. Times are in RFC 3339 and UTC, and durations are in
 seconds. `[]` marks a list. A member that does not apply is null or absent. Members [keep their
-names](../guides/upgrade.md#what-stays-the-same), but a release may add more.
+names](../guides/upgrade.md#what-stays-the-same), but a release may add more. `notes` has remarks for people
+about the input or the policies.
 
-With `--output csv`, the verdict of `report` and the gaps in the history go to standard error. Names that a
-spreadsheet would misread, such as `1e5`, get a leading apostrophe, so use JSON for exact names.
+With `--output csv`, times are in UTC too, whatever `--timezone` says. The verdict of `report` and the gaps
+in the history go to standard error. Names that a spreadsheet would misread, such as `1e5`, get a leading
+apostrophe, so use JSON for exact names.
 """
 _ALSO_PRINTED_BY = {
     "demo": "noderotation.simulator.demo.command",
@@ -33,6 +35,7 @@ _REMARKS = {
     "report": (
         "`--output csv` has a row for each entry of `nodes[]`, oldest first, with the same columns. With"
         " `--image` but no `--max-age`, it has only the nodes that had the image or may have it."
+        " `gaps[]` and `incidents[]` are as in `history`, apart from the members below."
     ),
     "status": "With `--watch`, the command prints one object on each line.",
 }

@@ -1,7 +1,7 @@
 """Chooses what a sync does for the verification of one lane's last rotation.
 
-``TABLE`` is the state machine. A sync calls the action of the first row that applies to the stored phase and
-whose condition is true.
+``TABLE`` is the state machine. A sync calls the action of the first row that applies to the record's phase
+and whose condition is true.
 """
 
 from __future__ import annotations
