@@ -12,7 +12,7 @@ from tests.support.mutants import (
     Substitution,
     mutate,
 )
-from tests.support.simulator.demo.expected_breaches import EVERY, RESTLESS
+from tests.support.simulator.demo.mutants import EVERY, RESTLESS
 from tests.support.simulator.demo.runs import LONGEST, Ran, run
 from tests.support.sizes import sized
 

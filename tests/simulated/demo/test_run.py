@@ -52,7 +52,7 @@ from tests.support.compatibility.promise import broken
 from tests.support.compatibility.releases import files
 from tests.support.compatibility.surface.outputs import shape
 from tests.support.simulator.demo.consoles import console, written
-from tests.support.simulator.demo.expected_breaches import EVERY, RESTLESS
+from tests.support.simulator.demo.mutants import EVERY, RESTLESS
 from tests.support.simulator.demo.runs import LONGEST, Ran, run
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(2 * LONGEST)]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from datetime import timedelta
 from typing import Any
 
@@ -19,7 +18,6 @@ from tests.support.forecast.dumps import (
     pod,
     policy,
     pool,
-    run,
 )
 
 MINUTE = timedelta(minutes=1)
@@ -55,10 +53,6 @@ def drifted(name: str, left: str = "200h") -> Object:
         "conditions": [{"type": kind, "status": "True"} for kind in ("Ready", "Drifted")],
     }
     return made
-
-
-def status(*objects: Object) -> Any:
-    return json.loads(run("status api --output json", *objects).stdout)["pools"][0]
 
 
 def finding(plan: Any, code: str) -> Any:

@@ -1,4 +1,4 @@
-"""Takes the decision of a sync, for the tests of its gauges."""
+"""Takes the decision of a sync from a request, with a reader that answers or refuses."""
 
 from __future__ import annotations
 

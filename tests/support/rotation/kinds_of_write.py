@@ -1,4 +1,4 @@
-"""The names of the writes that a step of a rotation can make."""
+"""The kinds of write that the tests of crashes interrupt, and whether they interrupt every one."""
 
 from __future__ import annotations
 

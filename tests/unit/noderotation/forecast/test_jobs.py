@@ -17,7 +17,8 @@ from tests.support.forecast.dumps import (
     run,
     starts,
 )
-from tests.support.forecast.safety import NIGHT, A, job_pod, missed, status
+from tests.support.forecast.safety import NIGHT, A, job_pod, missed
+from tests.support.forecast.status import status
 
 JOBS = {"closeBefore": "90m"}
 

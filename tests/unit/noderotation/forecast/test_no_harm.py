@@ -38,10 +38,10 @@ from tests.support.forecast.safety import (
     finding,
     job_pod,
     missed,
-    status,
     unready,
 )
 from tests.support.forecast.served import run_on, serving
+from tests.support.forecast.status import status
 
 
 def at_least_one(app: str) -> Object:

@@ -32,10 +32,10 @@ from tests.support.forecast.safety import (
     WEB,
     A,
     exhausted,
-    status,
     two_lanes,
     verifying,
 )
+from tests.support.forecast.status import status
 
 OPEN = "23:00-04:00"
 ON_A = pod("web", "a")

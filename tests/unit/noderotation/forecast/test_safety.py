@@ -44,11 +44,11 @@ from tests.support.forecast.safety import (
     finding,
     job_pod,
     missed,
-    status,
     two_lanes,
     unready,
     verifying,
 )
+from tests.support.forecast.status import status
 
 ROTATE = policy(NIGHT, safety={"onLastChance": "Rotate"})
 

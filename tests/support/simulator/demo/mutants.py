@@ -1,4 +1,4 @@
-"""The promises that each mutant must break in the demo."""
+"""The mutants that the demo is run with. Each must break one of its promises."""
 
 from __future__ import annotations
 
