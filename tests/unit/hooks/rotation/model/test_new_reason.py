@@ -26,6 +26,7 @@ ENTRY = """
 OBSERVE = """
 import json
 
+from tests.support.checkout import ROOT
 from tests.support.repository.reasons_page import generate
 from tests.support.forecast.dumps import node, policy, pool, run
 from tests.support.rotation.decisions import decided
