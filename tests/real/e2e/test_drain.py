@@ -51,6 +51,8 @@ KINDS = (*GROUPS, "Deployment", "ReplicaSet", "EndpointSlice")
 HERE = "tests/real/e2e/test_drain.py"
 PROTECT = "NODEROTATION_PROTECT_LAST_REPLICA"
 OPT_IN = "example.com/graceful"
+OPT_OUT = "example.com/no-graceful-drain"
+"""The label of the namespace that the webhook skips. The hook server must read Namespaces to see it."""
 
 
 class Stages:
@@ -95,7 +97,7 @@ class Stages:
 @pytest.fixture(scope="module")
 def drain(plane: ControlPlane, installation: Installation) -> Iterator[GracefulDrain]:
     """The graceful drain, installed; no server runs yet."""
-    installed = GracefulDrain(plane, installation)
+    installed = GracefulDrain(plane, installation, OPT_OUT)
     installed.install()
     plane.api.kubectl("apply", f"--kustomize={FLOW_SCHEMA}")
     yield installed
@@ -114,8 +116,9 @@ def drained(plane: ControlPlane) -> Iterator[Recorder]:
 def stages(plane: ControlPlane, drained: Recorder, say: Say) -> Iterator[Stages]:
     """Where scenes play; afterwards all of it is asked to go, and nothing waits for that."""
     api = plane.api
-    for name in (PROTECTED, OPEN):
-        api.apply_objects({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
+    for name, labels in ((PROTECTED, {}), (OPEN, {OPT_OUT: "true"})):
+        metadata = {"name": name, "labels": labels}
+        api.apply_objects({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata})
         # Without it no Pod may be created there.
         wait_until("there is an account", partial(_has_account, plane, name), LONGEST)
     yield Stages(plane, drained, say)

@@ -20,7 +20,6 @@ from tests.support.checkout import ROOT
 from tests.support.real.e2e.api import Object
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.balancer import balancing
-from tests.support.real.e2e.drain.scene import OPEN
 from tests.support.real.e2e.installation import NAMESPACE, Installation, command, python_path
 from tests.support.real.e2e.processes import Child, answers, free_ports
 
@@ -33,10 +32,11 @@ _STARTS: Final = count(1)
 class GracefulDrain:
     """What the overlay brings, on a plane where ``installation`` is there already."""
 
-    def __init__(self, plane: ControlPlane, installation: Installation) -> None:
-        """Nothing is installed yet."""
+    def __init__(self, plane: ControlPlane, installation: Installation, opt_out: str = "") -> None:
+        """Nothing is installed yet. The webhook will skip namespaces that have the label ``opt_out``."""
         self._plane = plane
         self._installation = installation
+        self._opt_out = opt_out
         self.port, self.plain_port = free_ports(2)
         self.url = f"https://127.0.0.1:{self.port}{names.ADMISSION_EVICTION}"
 
@@ -129,12 +129,13 @@ class GracefulDrain:
         return child
 
     def _point_here(self, configuration: Object) -> None:
-        """Let the webhook be called here, and not for the namespace of those who go without."""
+        """Let the webhook be called here, and not for the namespaces that opt out."""
         (webhook,) = configuration["webhooks"]
         authority = self._plane.certificates.ca.read_bytes()
         webhook["clientConfig"] = {
             "url": self.url,
             "caBundle": base64.b64encode(authority).decode("ascii"),
         }
-        (excluded,) = webhook["namespaceSelector"]["matchExpressions"]
-        excluded["values"].append(OPEN)
+        if self._opt_out:
+            without_label = {"key": self._opt_out, "operator": "DoesNotExist"}
+            webhook["namespaceSelector"]["matchExpressions"].append(without_label)
