@@ -34,6 +34,8 @@ from tests.support.scenarios.wishes import rule
 
 SETTLING = 240.0
 """Seconds for a new pool to be there: far more than it takes."""
+HELD = "noderotation-e2e/held"
+"""A finalizer that only the scenario removes."""
 
 
 class Place(Protocol):
@@ -176,6 +178,24 @@ class World:
         """Close the PDB as an operator does that opens it during the drain, so rotations still start."""
         change = {"metadata": {"labels": OPERATOR_MANAGED}, "spec": {"minAvailable": self.size}}
         self.api.patch("PodDisruptionBudget", self.name, change, NAMESPACE)
+
+    def hold(self, claim: str) -> None:
+        """Add a finalizer to the NodeClaim, so that its rotation cannot end before :meth:`release`."""
+        self._set_finalizers(claim, [*self._finalizers(claim), HELD])
+
+    def release(self, claim: str) -> None:
+        """Wait until only the finalizer of :meth:`hold` keeps the NodeClaim, and remove it."""
+        # An earlier patch could put back the finalizer that Karpenter has just removed.
+        self.place.wait_until(
+            f"Karpenter has finalized {claim}", lambda: self._finalizers(claim) == [HELD]
+        )
+        self._set_finalizers(claim, [])
+
+    def _finalizers(self, claim: str) -> list[str]:
+        return list(self.claim(claim)["metadata"]["finalizers"])
+
+    def _set_finalizers(self, claim: str, finalizers: list[str]) -> None:
+        self.api.patch("NodeClaim", claim, {"metadata": {"finalizers": finalizers}})
 
     def register_after(self, delay: str) -> None:
         """How long nodes that are launched from now on take to register (a Go duration)."""

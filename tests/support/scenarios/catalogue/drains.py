@@ -9,7 +9,6 @@ from tests.support.scenarios.stage import Stage
 
 BLOCKED = 15.0
 """Seconds for which the budget refuses the drain."""
-HELD = "noderotation-e2e/held"
 
 
 @scenario(long=True)
@@ -35,19 +34,15 @@ def a_drain_gets_stuck(stage: Stage) -> None:
     """A drain that takes longer than its bound keeps the gate shut, and ends well all the same."""
     driver = begin(stage, Shape(grace="10s"))
     for claim in driver.originals:
-        finalizers = driver.world.claim(claim)["metadata"]["finalizers"]
-        driver.stage.api.patch(
-            "NodeClaim", claim, {"metadata": {"finalizers": [*finalizers, HELD]}}
-        )
+        driver.world.hold(claim)
     driver.govern()
     driver.ask()
     first = driver.deleted().name
+    (second,) = set(driver.originals) - {first}
     stage.pause(140.0)  # terminationGracePeriod and two minutes
     driver.stays("the gate is held", lambda: not driver.unanchored() and driver.no_placeholder())
-    for claim in driver.originals:
-        kept = driver.world.claim(claim)["metadata"]["finalizers"]
-        without = {"metadata": {"finalizers": [one for one in kept if one != HELD]}}
-        driver.stage.api.patch("NodeClaim", claim, without)
+    driver.world.release(first)
+    driver.world.release(second)
     driver.finish()
 
     assert driver.complaints() == []

@@ -148,7 +148,14 @@ def drift_waits_for_the_window(stage: Stage) -> None:
     # Karpenter looks for nodes to disrupt every 10 s.
     driver.stays("nobody replaces them", lambda: world.claims() == driver.originals, 12)
     assert driver.rotations() == []
+    # The third node is checked again only every 10 s, which is about as long as the second one takes.
+    for claim in driver.originals:
+        world.hold(claim)
     driver.amend(maintenanceWindows=[ALWAYS_OPEN])
+    world.release(driver.deleted().name)
+    stage.wait_until("the last rotation has started", lambda: len(driver.rotations()) == 3)
+    for rotation in driver.rotations()[1:]:
+        world.release(rotation.claim)
     _each_went_at_the_first_try(driver, at_once=2)
     assert drifted() == []
     # The changed template is a new revision, so the first node is rotated alone, as a canary.
