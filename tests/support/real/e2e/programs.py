@@ -5,13 +5,10 @@ which environment variable names a ready-made one instead. Leaves starting them 
 :mod:`.control_plane`.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -174,14 +171,10 @@ def _go(folder: Path, *arguments: str) -> str:
     go = shutil.which("go")
     if go is None:
         names = ", ".join(program.override for program in PROGRAMS)
-        message = f"the end-to-end tests need Go 1.26 on PATH, or programs named by {names}"
+        message = f"the end-to-end tests need Go 1.27 on PATH, or programs named by {names}"
         raise ProgramError(message)
     # A workspace above the checkout must not change what is pinned here.
     environment = {**os.environ, "GOWORK": "off"}
-    # Many installations of Go are configured to ignore a module's toolchain line.
-    pins = folder / "go.mod"
-    if pins.exists() and (pinned := re.search(r"(?m)^toolchain (\S+)", pins.read_text())):
-        environment["GOTOOLCHAIN"] = pinned[1]
     done = subprocess.run(
         [go, *arguments], cwd=folder, env=environment, capture_output=True, text=True, check=False
     )

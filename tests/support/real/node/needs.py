@@ -1,7 +1,5 @@
 """Finds the packaged programs that ``make e2e-node`` needs, and reports what the machine lacks."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path
@@ -60,7 +58,7 @@ def missing() -> list[str]:
     if not helm():
         messages.append("helm was not found. Put helm on PATH, or run `.ci/tools`.")
     if not shutil.which("go"):
-        messages.append("go was not found. Put Go 1.26 on PATH.")
+        messages.append("go was not found. Put Go 1.27 on PATH.")
     if os.geteuid() != 0:
         messages.append("A kubelet needs root. Run the command as root.")
     if Path("/sys/fs/cgroup/cgroup.controllers").exists():

@@ -1,5 +1,5 @@
 module noderotation.io/e2e/argo-cd
 
-go 1.26.0
+go 1.27.0
 
 require github.com/argoproj/argo-cd/v3 v3.1.0 // indirect

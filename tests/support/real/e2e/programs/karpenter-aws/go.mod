@@ -1,8 +1,6 @@
 module noderotation.io/e2e/karpenter-aws
 
-go 1.26.11
-
-toolchain go1.27.3
+go 1.27.0
 
 require (
 	github.com/aws/karpenter-provider-aws v1.15.2

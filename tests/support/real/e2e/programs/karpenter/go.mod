@@ -1,8 +1,6 @@
 module noderotation.io/e2e/karpenter
 
-go 1.26.11
-
-toolchain go1.27.3
+go 1.27.0
 
 tool sigs.k8s.io/karpenter/kwok
 

@@ -1,5 +1,5 @@
 module noderotation.io/e2e/prometheus-operator
 
-go 1.26.0
+go 1.27.0
 
 require github.com/prometheus-operator/prometheus-operator v0.85.0 // indirect
