@@ -1,5 +1,5 @@
-# The image of both servers; `make image` builds it. BASE is any image with glibc, python3 (3.11 or later) and its venv.
-ARG BASE=python:3.13-slim
+# The image of both servers; `make image` builds it. BASE is any image with glibc, python3 (3.15 or later) and its venv.
+ARG BASE=python:3.15-slim
 
 # Runs on the builder's own architecture and fetches the wheels of the other one, so nothing is emulated.
 FROM --platform=$BUILDPLATFORM $BASE AS build

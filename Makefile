@@ -1,5 +1,5 @@
 # All output stays inside the checkout. The virtual environment is in .venv, and the wheel is in dist.
-# You need python3 (3.11 or later, with venv), make and git. `make e2e` and `make bench` also need Go.
+# You need python3 (3.15 or later, with venv), make and git. `make e2e` and `make bench` also need Go.
 
 PYTHON ?= python3
 VENV := .venv
@@ -266,7 +266,7 @@ CUSTOM_COMPILE_COMMAND='make lock' $(VENV)/lock/bin/python -m piptools compile -
 endef
 
 $(VENV)/.pins: $(PINS)
-	$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11) and "Python 3.11 or later is needed")'
+	$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 15) and "Python 3.15 or later is needed")'
 	$(PYTHON) -m venv $(VENV)
 # The pin files list every dependency. --no-deps keeps pip from resolving dependencies itself, which fails
 # when newer releases appear.

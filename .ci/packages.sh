@@ -1,7 +1,6 @@
 # Finds and installs the Debian packages that the machine lacks. The scripts in this folder source this file.
+# Python 3.15 and Go 1.27 must be on PATH already, because Debian's are too old.
 
-# Debian's Python is built with profile-guided optimisation; one that pyenv builds takes a quarter longer.
-export PYTHON=${PYTHON:-/usr/bin/python3}
 lacking=()
 
 # need COMMAND PACKAGE...: adds the packages to `lacking` if the command is not installed.
@@ -13,10 +12,8 @@ need_for_ci() {
     need make make
     need git git
     need gcc gcc libc6-dev
-    need go golang-go
     need openssl openssl
     need promtool prometheus
-    "$PYTHON" -c 'import ensurepip, venv' 2>/dev/null || lacking+=(python3 python3-venv)
 }
 
 need_for_shipped() {

@@ -1,7 +1,5 @@
 """Lets benchmarks use ``tests.…`` without putting the checkout before the installed wheel."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -5,8 +5,6 @@ real one. The copies are written straight to etcd, which saves minutes of CPU ti
 serves and watches them like any other object.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode, b64encode
 from dataclasses import dataclass

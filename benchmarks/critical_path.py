@@ -5,13 +5,10 @@ its clock stands still during a sync, so the counts are the same on every machin
 real control plane they are not, because there a slow sync also handles the changes that arrive meanwhile.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 from structlog.testing import capture_logs
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport

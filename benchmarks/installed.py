@@ -1,7 +1,5 @@
 """Starts a real control plane with noderotation's manifests and Metacontroller."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -5,8 +5,6 @@ was due, not from when a thread got round to it: a server (or a client) that sta
 calls behind the stall, and each of them shows it. Leaves what is called to the benchmarks.
 """
 
-from __future__ import annotations
-
 import gc
 import math
 import time
@@ -14,18 +12,14 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
-from typing import Final, Generic, TypeVar
-
-from typing_extensions import override
-
-Answer = TypeVar("Answer")
+from typing import Final, override
 
 AT_ONCE: Final = 256
 """Calls under way at the most: more than any load has, unless its backlog keeps growing."""
 
 
 @dataclass(frozen=True, slots=True)
-class Timed(Generic[Answer]):
+class Timed[Answer]:
     """One call's answer, and its latency in seconds from when it was due."""
 
     latency: float
@@ -42,7 +36,7 @@ class Latencies:
     worst: float
 
     @classmethod
-    def of(cls, run: Sequence[Timed[Answer]]) -> Latencies:
+    def of[Answer](cls, run: Sequence[Timed[Answer]]) -> Latencies:
         """Sum up a run; quantiles are values that were measured, none is interpolated."""
         ordered = sorted(1000 * one.latency for one in run)
         return cls(len(ordered), _quantile(ordered, 0.5), _quantile(ordered, 0.99), ordered[-1])
@@ -60,7 +54,7 @@ def _quantile(ordered: Sequence[float], share: float) -> float:
     return ordered[math.ceil(share * len(ordered)) - 1]
 
 
-def run(calls: Sequence[Callable[[], Answer]], a_second: float) -> list[Timed[Answer]]:
+def run[Answer](calls: Sequence[Callable[[], Answer]], a_second: float) -> list[Timed[Answer]]:
     """Make all calls, evenly spaced, and return their answers in this order.
 
     A call that raises ends the run with its error once those under way are through: what counts as
@@ -97,6 +91,6 @@ def highest_rate(calls: Sequence[Callable[[], object]], seconds: float) -> float
         return sum(threads.map(repeat, calls)) / (time.monotonic() - begin)
 
 
-def _timed(call: Callable[[], Answer], due: float) -> Timed[Answer]:
+def _timed[Answer](call: Callable[[], Answer], due: float) -> Timed[Answer]:
     answer = call()
     return Timed(time.monotonic() - due, answer)

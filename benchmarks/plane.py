@@ -6,8 +6,6 @@ nothing but itself. Leaves the programs' flags to :mod:`tests.support.real.e2e.c
 server to :mod:`tests.support.real.e2e.drain.server`.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import ssl
@@ -16,11 +14,10 @@ from contextlib import contextmanager
 from http import HTTPStatus
 from pathlib import Path
 from types import MappingProxyType
-from typing import Final
+from typing import Final, override
 
 import urllib3
 from prometheus_client.parser import text_string_to_metric_families
-from typing_extensions import override
 
 from benchmarks.load import AT_ONCE
 from hooks import names
@@ -177,7 +174,7 @@ def processor_seconds_of(child: Child) -> float:
 def _group_and_seconds(process: Path) -> tuple[int, float]:
     try:
         stat = (process / "stat").read_text()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return 0, 0.0
     # The name of the program, in brackets, may hold anything.
     fields = stat.rpartition(")")[2].split()

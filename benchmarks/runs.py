@@ -1,7 +1,5 @@
 """Runs a benchmark several times, and compares the median of each figure with its bound."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from statistics import median
 from typing import Final

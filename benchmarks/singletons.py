@@ -5,8 +5,6 @@ written directly, as the controllers and a kubelet would have left them. Their s
 ordinary workloads, since each review reads all three.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass

@@ -14,8 +14,6 @@ every few Deployments, and the rate is measured again throughout the run. If the
 during a turn, its loads had more than half of the highest rate, and all of them are repeated.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import os

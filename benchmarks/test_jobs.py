@@ -3,8 +3,6 @@
 Two NodePools with the same steady stream of Jobs are rotated, one after the other, on one real control plane.
 """
 
-from __future__ import annotations
-
 import time
 from typing import Final
 

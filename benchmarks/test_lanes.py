@@ -4,8 +4,6 @@ They take turns, since Karpenter plans for all pools together and each would hol
 Each has a hook server of its own, whose CPU time is counted from the first rotation to the last.
 """
 
-from __future__ import annotations
-
 import time
 from typing import Final
 

@@ -6,8 +6,6 @@ only once it produces garbage. The steady figure is the resident memory after th
 the highest resident memory since the start. The shipped memory request must cover the peak at 2,000 Pods.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Final

@@ -7,8 +7,6 @@ are answered from memory. The cases with a policy as ``suggest`` writes it also 
 Processor time is compared, the median of ratios, so that a busy machine changes little.
 """
 
-from __future__ import annotations
-
 import copy
 import io
 import json
@@ -18,11 +16,10 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from statistics import median
 from time import monotonic, process_time
-from typing import Any
+from typing import Any, override
 
 import pytest
 import structlog
-from typing_extensions import override
 
 from benchmarks.runs import median_of_runs
 from hooks import names

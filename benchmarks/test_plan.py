@@ -8,8 +8,6 @@ Two clusters have far too short windows, so that ``suggest`` tries many stronger
 bound the number of simulations, and only print the time.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Measures how soon a rotation continues after an outage of the hook server, on a real control plane."""
 
-from __future__ import annotations
-
 import time
 from typing import Final
 

@@ -4,8 +4,6 @@ The bounds are counts, because the seconds depend mostly on the machine. The sec
 control plane, and include Metacontroller's time.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import timedelta
 from itertools import pairwise

@@ -4,8 +4,6 @@ The embedded API server applies selectors, pages and gzip by the rules of kube-a
 ``managedFields`` and its own random identifiers, so that it does not compress better than a real one.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 from collections.abc import Iterator

@@ -1,17 +1,14 @@
 """Counts the hook server's API calls during whole rotations, including the history and all waits."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter
 from dataclasses import replace
 from datetime import datetime
 from types import MappingProxyType
-from typing import Final
+from typing import Final, override
 
 from structlog.testing import capture_logs
-from typing_extensions import override
 
 from hooks.cluster import transport
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER

@@ -4,7 +4,7 @@ The subpackages and modules form the layers below, listed from highest to lowest
 lower layers, and import-linter enforces this rule.
 
 server > wiring > app > sync | customize | admission > telemetry > cluster
-> protocol | settings > history > rotation | drain > lazy | lru | names
+> protocol | settings > history > rotation | drain > lru | names
 
 Names that are separated by ``|`` are in the same layer.
 

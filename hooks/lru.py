@@ -4,18 +4,12 @@ The servers use this cache for state that they keep in memory between requests, 
 grow without limit.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Hashable
 from threading import Lock
-from typing import Generic, TypeVar
-
-Key = TypeVar("Key", bound=Hashable)
-Value = TypeVar("Value")
 
 
-class LRUCache(Generic[Key, Value]):
+class LRUCache[Key: Hashable, Value]:
     """A thread-safe cache that drops the least recently used entry when it is full.
 
     The parameter ``most`` is the maximum number of entries. Both reading and writing a key count as a use.

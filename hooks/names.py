@@ -4,8 +4,6 @@ The docstring of a key gives its format and says who writes and removes it. The 
 is in :mod:`hooks.rotation` and :mod:`hooks.drain`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final

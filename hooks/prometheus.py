@@ -3,8 +3,6 @@
 Every failure is a result too, because a NodePool whose query fails is put on hold.
 """
 
-from __future__ import annotations
-
 import re
 import ssl
 import time

@@ -3,8 +3,6 @@
 A parser raises ValueError with a message that is printed after the name of the variable.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping
@@ -187,7 +185,7 @@ def _split_pairs(text: str) -> list[tuple[str, object]]:
     if text.startswith("{"):
         try:
             return list(json.loads(text, object_pairs_hook=list))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise ValueError(problem) from None
     parts = [part.partition("=") for part in text.split(",")] if text else []
     if not all(equals for _, equals, _ in parts):

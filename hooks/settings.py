@@ -5,8 +5,6 @@ serve`` and the table in the docs follow that list. All invalid settings are rep
 ``serve`` command supplies the environment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import timedelta

@@ -5,14 +5,11 @@ queue, and Python leaves it there (python/cpython 148594). Each later read or wr
 wait then raises the old error, even on a healthy connection.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
-from collections.abc import Iterator
+from collections.abc import Buffer, Iterator
 from contextlib import contextmanager, suppress
-
-from typing_extensions import Buffer, override
+from typing import override
 
 
 @contextmanager

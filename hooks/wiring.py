@@ -10,8 +10,6 @@ annotations and labels that earlier rotations left behind.
 The HTTP servers that run the applications are in :mod:`hooks.server` and :mod:`noderotation.simulator`.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,17 +1,14 @@
 """Print results and notes, and define the error for invalid input."""
 
-from __future__ import annotations
-
 import json
 import sys
 import threading
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta
-from typing import IO, Final
+from typing import IO, Final, override
 
 import click
-from typing_extensions import override
 
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.wrapping import fit_lines, terminal_width

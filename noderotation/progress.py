@@ -1,7 +1,5 @@
 """Show on standard error what a slow command is doing."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Break lines to the terminal's width, so that names and commands can still be copied."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -4,8 +4,6 @@ The checkout comes last on the path: ``hooks`` is the wheel wherever one is inst
 test_layers.py insists on.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import socket

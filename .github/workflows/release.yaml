@@ -34,7 +34,7 @@ jobs:
           echo "VERSION=$version" >>"$GITHUB_ENV"
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - uses: azure/setup-helm@v4
       - uses: sigstore/cosign-installer@v3
       - uses: anchore/sbom-action/download-syft@v0

@@ -4,8 +4,6 @@ These three ways are the arms of the comparison. All start from the same cluster
 and all react to the same change of the NodePool's template.
 """
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Callable, Iterator, Mapping

@@ -4,8 +4,6 @@ Karpenter and the scheduler would pack the Pods differently each time. This modu
 NodeClaims and binds the Pods itself, so that every run starts from the same cluster.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -6,8 +6,6 @@ show. A workload is the set of Pods with one value of the label ``app``. DaemonS
 that label, such as placeholders, are ignored.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence

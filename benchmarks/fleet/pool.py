@@ -4,8 +4,6 @@ There are 16 nodes of 2, 4 and 8 CPUs in three zones. They run 27 workloads with
 The Pods request 93 % of the allocatable CPU, so few of them can move without a new node.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final, NamedTuple
 

@@ -3,19 +3,17 @@
 Each arm runs three times, which takes about 90 minutes in total. ``--runs`` and ``--arm`` shorten that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, astuple
 from statistics import median
-from typing import Final, TypeAlias
+from typing import Final
 
 import pytest
 
 from benchmarks.fleet.arms import ARMS, KARPENTER, MOVE_FIRST, NODEROTATION, run_arm
 from benchmarks.fleet.observer import Figures
 
-Runs: TypeAlias = Mapping[str, Sequence[Figures]]
+type Runs = Mapping[str, Sequence[Figures]]
 
 UNSCHEDULABLE_PODS: Final = 0
 """How long Pods wait with Karpenter alone varies from 1 to 54 seconds, so it is no yardstick."""

@@ -1,7 +1,5 @@
 """Tests the observer and the description of the pool. No control plane is needed."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

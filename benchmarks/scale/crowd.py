@@ -4,14 +4,10 @@ The embedded cluster's scheduler and controllers are too slow for 20,000 Pods, s
 objects. The API server serves them together with the objects of the embedded cluster.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from noderotation.simulator.cluster.httpapi.bodies import answer
 from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request

@@ -1,7 +1,5 @@
 """Runs ``noderotation serve`` on the clock of the embedded cluster, which writes its time into a file."""
 
-from __future__ import annotations
-
 import os
 from datetime import datetime
 from functools import partial

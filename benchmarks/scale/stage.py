@@ -1,7 +1,5 @@
 """The real hook server process on an embedded cluster that is filled up to a given size."""
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile
@@ -10,9 +8,7 @@ from collections import Counter
 from functools import partial
 from itertools import chain, cycle
 from pathlib import Path
-from typing import Final, NamedTuple, Self
-
-from typing_extensions import override
+from typing import Final, NamedTuple, Self, override
 
 from benchmarks.plane import PROC, TICKS
 from benchmarks.scale.crowd import Crowd, Size

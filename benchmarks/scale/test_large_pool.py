@@ -5,8 +5,6 @@ Tuned Karpenter needs a part of one window, and is the real program on a real co
 all Pods of that Deployment die by day, and a pin lets noderotation repair it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple

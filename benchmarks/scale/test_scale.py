@@ -1,7 +1,5 @@
 """What a rotation costs the hook server with 100 nodes, and with 1,000 nodes, 20,000 Pods and 3,000 PDBs."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Final

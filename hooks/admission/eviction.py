@@ -9,8 +9,6 @@ The number of reads does not grow with the cluster or with the Deployment. All r
 and patches finish before the request's deadline, and nothing else delays the response.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 import time

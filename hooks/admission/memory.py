@@ -7,12 +7,10 @@ annotations could block a drain forever or restart the workload repeatedly.
 The cache is empty when the process starts.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from threading import Lock
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks.drain.consequences import Verdict
 from hooks.drain.last_replica import DENIALS
@@ -26,7 +24,7 @@ MIN_RETENTION: Final = timedelta(hours=1)
 
 Clients retry an eviction every few seconds, and jobs that retry a whole drain do so within this time.
 """
-Key: TypeAlias = tuple[str, ...]
+type Key = tuple[str, ...]
 """The cache key for a Pod: its UID, or its namespace and name if reading the Pod failed."""
 
 

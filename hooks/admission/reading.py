@@ -6,12 +6,10 @@ exception instead. The Node is optional, so a failed read of the Node gives None
 :mod:`hooks.drain.verdict` decides which object to read next.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import Final, TypeVar
+from typing import Final
 
 from hooks.cluster.drain import DrainApi
 from hooks.cluster.errors import ClusterError, OutOfTime
@@ -32,7 +30,6 @@ from hooks.drain.nodes import SPOT_INTERRUPTED, may_be_interrupted
 from hooks.protocol.apps import parse_deployment, parse_node, parse_pod, parse_replica_set
 from hooks.protocol.storage import is_single_node_claim
 
-Value = TypeVar("Value")
 NODE_READ_TIMEOUT: Final = 1.0
 """The time limit, in seconds, for reading a Node and its Events.
 
@@ -130,7 +127,7 @@ class EvictionReader:
         return parse_api_object(parse_deployment, f"Deployment {name}", raw)
 
 
-def _try_read(read: Callable[[], Value]) -> Value | ReadFailure:
+def _try_read[Value](read: Callable[[], Value]) -> Value | ReadFailure:
     try:
         return read()
     except OutOfTime:

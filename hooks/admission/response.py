@@ -4,8 +4,6 @@ The HTTP status is always 200. A denial has code 429 inside the AdmissionReview.
 as "try again later", just as when a PodDisruptionBudget blocks an eviction.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -3,8 +3,6 @@
 The caller is always checked before any of the body is read.
 """
 
-from __future__ import annotations
-
 import base64
 import hmac
 from collections.abc import Callable

@@ -4,8 +4,6 @@
 not valid HTTP never reach the application; :mod:`hooks.server.error_responses` handles those.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -5,14 +5,12 @@ call must have the bearer token. The API server sends no token, so an admission 
 TLS instead. :mod:`hooks.server` handles certificates and slow or malformed connections.
 """
 
-from __future__ import annotations
-
 import operator
 import time
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from types import MappingProxyType
-from typing import Final, Protocol, TypeAlias
+from typing import Final, Protocol
 from uuid import uuid4
 
 from flask import Flask, Response, after_this_request, g, request
@@ -25,9 +23,9 @@ from hooks.cluster.errors import OutOfTime
 from hooks.settings import Settings
 from hooks.telemetry.metrics import CONTENT_TYPE, Metrics
 
-WsgiApp: TypeAlias = Callable[..., Iterable[bytes]]
+type WsgiApp = Callable[..., Iterable[bytes]]
 """A WSGI application, as called by a WSGI server."""
-Runner: TypeAlias = Callable[[Callable[[], None]], None]
+type Runner = Callable[[Callable[[], None]], None]
 """A function that takes a job and runs it, now or later."""
 ARRIVAL_TIME_KEY: Final = "noderotation.arrival"
 """The WSGI environ key for the time at which the request arrived, in seconds on the monotonic clock."""

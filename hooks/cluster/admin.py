@@ -4,14 +4,12 @@ The hook server never uses this module. The hook server's own API calls are in
 :mod:`hooks.cluster.verbs`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from typing import Self, TypeAlias
+from typing import Self
 
 from hooks import names
 from hooks.cluster.bulk import patch_with_retries
@@ -27,7 +25,7 @@ from hooks.cluster.throttling import Retries
 from hooks.cluster.transport import Request
 from hooks.cluster.verbs import ApiClient
 
-ComputeAnnotations: TypeAlias = Callable[[Json], Mapping[str, str | None]]
+type ComputeAnnotations = Callable[[Json], Mapping[str, str | None]]
 """A function that takes the current object and returns the annotations to set. None removes a key."""
 
 

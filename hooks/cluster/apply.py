@@ -11,12 +11,10 @@ is ignored.
 :mod:`hooks.rotation` decides what to write, and :mod:`hooks.cluster.events` creates the Events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks.cluster.detaching import detach_patch, restore_patch
 from hooks.cluster.errors import (
@@ -71,7 +69,7 @@ from hooks.rotation.state.node_marks import (
     unprotect_change,
 )
 
-_ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
+type _ComputeNodeChange = Callable[[Node], NodeChange | None]
 _PLACEHOLDER_TIMEOUT: Final = 1.0
 """The seconds for which the deletion of a placeholder Pod may delay the response."""
 

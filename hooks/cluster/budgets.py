@@ -1,7 +1,5 @@
 """Patches the disruption budgets of a NodePool, from objects that have just been read from the API server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from copy import deepcopy
 

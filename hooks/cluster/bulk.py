@@ -4,8 +4,6 @@ This module retries patches that conflict, supports dry runs, and records whethe
 changed or caused an error. :mod:`hooks.cluster.sweep` decides which objects to change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field

@@ -8,8 +8,6 @@ The Kubernetes client library only finds the cluster and sets up TLS. Requests g
 library's connection pool, which avoids its typed models, its thread pool and its hidden retries.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import time

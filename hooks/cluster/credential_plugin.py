@@ -5,8 +5,6 @@ shares standard input only if that is a terminal. The client library (37.0.2) is
 hides the prompts unless standard output is a terminal, and it treats a token as expired five minutes early.
 """
 
-from __future__ import annotations
-
 import atexit
 import base64
 import json

@@ -8,8 +8,6 @@ process runs. The client library (37.0.2) is not enough for this: it reads the i
 most once a minute, and a kubeconfig's ``tokenFile`` only once.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Mapping
@@ -76,7 +74,7 @@ class TokenFile:
         """Return ``Bearer <token>``. Raise NotConfigured if no valid token has ever been read."""
         try:
             token = self._path.read_text(encoding="ascii").strip()
-        except (OSError, UnicodeDecodeError):
+        except OSError, UnicodeDecodeError:
             token = ""
         if token and len(token.split()) == 1:
             self._last_token = token

@@ -4,11 +4,9 @@ Only labels decide whether a ReplicaSet owns a Pod, so Kubernetes itself removes
 detached Pod also names its Deployment as an owner, so that it is deleted with the Deployment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from copy import deepcopy
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks import names
 from hooks.cluster.parsing import parse_named
@@ -17,7 +15,7 @@ from hooks.cluster.resources import REPLICASETS, Resource
 from hooks.cluster.responses import Json
 from hooks.protocol.core import parse_pod
 
-GetObject: TypeAlias = Callable[[Resource, str, str], Json | None]
+type GetObject = Callable[[Resource, str, str], Json | None]
 """A function that reads an object by its kind, name and namespace, or returns None."""
 _HASH: Final = names.POD_TEMPLATE_HASH_LABEL
 

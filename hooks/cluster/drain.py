@@ -7,12 +7,8 @@ the hook server match this list. Objects are passed as plain JSON.
 requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
-from typing import Final, Protocol
-
-from typing_extensions import override
+from typing import Final, Protocol, override
 
 from hooks import names
 from hooks.cluster.connection import PAGE_SIZE

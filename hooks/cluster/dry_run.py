@@ -4,8 +4,6 @@ Every request other than a GET is built by :meth:`DryRunClient._dry_run`, which 
 option. The API server then runs authorization and admission as usual, and stores nothing.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

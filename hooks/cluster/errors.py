@@ -4,8 +4,6 @@ No exception from ``kubernetes`` or ``urllib3`` escapes :mod:`hooks.cluster`, so
 :class:`ClusterError` catches every failure. A hook responds with HTTP 503 to such an error.
 """
 
-from __future__ import annotations
-
 import re
 from http import HTTPStatus
 from typing import Any, Final

@@ -8,8 +8,6 @@ This module also builds the Event objects for rotations. :mod:`hooks.cluster.dra
 graceful drains, and :mod:`hooks.rotation` decides which rotation Events to emit and when.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -1,12 +1,10 @@
 """The API calls with which the hook server writes the history: RotationRecords and NodeInventories."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final, TypeVar
+from typing import Final
 
 from hooks import names
 from hooks.cluster.connection import Connection
@@ -20,8 +18,6 @@ from hooks.history.model import NodeInventory, RotationRecord
 from hooks.history.retention import StoredRecord
 from hooks.protocol.history import parse_node_inventory
 from hooks.rotation.model.durations import parse_timestamp
-
-T = TypeVar("T")
 
 _METADATA: Final = "application/json;as=PartialObjectMetadata{};g=meta.k8s.io;v=v1,application/json"
 
@@ -103,7 +99,7 @@ class HistoryApi:
         """Delete a record, unless another replica has done so."""
         self._delete(ROTATIONRECORDS, record.name, record.uid, None)
 
-    def _list(self, kind: Resource, pick: Callable[[Json], T]) -> list[T]:
+    def _list[T](self, kind: Resource, pick: Callable[[Json], T]) -> list[T]:
         items = self.connection.accepting(_METADATA.format("List")).items(kind.collection_path())
         with self.connection.count("list", kind):
             return [pick(item["metadata"]) for item in items]

@@ -1,17 +1,15 @@
 """Converts ``--as`` and the ``as`` fields of a kubeconfig's user into the headers that kubectl sends."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 from urllib.parse import quote
 
 from hooks.cluster.errors import NotConfigured
 
 IMPERSONATE_USER: Final = "Impersonate-User"
-Headers: TypeAlias = tuple[tuple[str, str], ...]
+type Headers = tuple[tuple[str, str], ...]
 """The names and values of HTTP headers. A name can occur several times."""
 
 _NAME_PUNCTUATION: Final = "!#$&'*+^`|"

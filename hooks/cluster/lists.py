@@ -3,10 +3,8 @@
 Only decisions use these lists. The checks before a write always read from the API server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from hooks.cluster.resources import NODECLAIMS, NODES, PODDISRUPTIONBUDGETS, PODS, Resource
 from hooks.rotation.model.decision import LogLine
@@ -18,8 +16,6 @@ from hooks.rotation.model.writes import (
     UndoRestarts,
     Write,
 )
-
-Value = TypeVar("Value")
 
 
 class ListQuery(NamedTuple):
@@ -40,7 +36,9 @@ class SharedLists:
         self._controllers: dict[tuple[str, str, str], Controller | None] = {}
         self._cut: list[ListQuery] = []
 
-    def read(self, query: ListQuery, fetch: Callable[[], tuple[Value, ...]]) -> tuple[Value, ...]:
+    def read[Value](
+        self, query: ListQuery, fetch: Callable[[], tuple[Value, ...]]
+    ) -> tuple[Value, ...]:
         """Return the result that this sync already has for ``query``, or else the result of ``fetch``."""
         if query in self._results:
             return self._results[query]

@@ -5,8 +5,6 @@ The functions edit a copy of the object, and jsonpatch computes the operations. 
 module makes no API calls.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from copy import deepcopy

@@ -5,8 +5,6 @@ beyond those of a sync: they use API discovery, which every authenticated user m
 on NodePools and NodeClaims.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks.cluster.connection import Connection
@@ -66,7 +64,7 @@ def _missing_kind(connection: Connection) -> str | None:
 def _served_resources(connection: Connection, group_path: str) -> frozenset[str]:
     try:
         discovery = connection.get(group_path)
-    except (NotFound, NotServed):
+    except NotFound, NotServed:
         return frozenset()
     return frozenset(entry["name"] for entry in discovery.get("resources") or ())
 

@@ -4,8 +4,6 @@ The client library is not enough for this. It lets NO_PROXY override a kubeconfi
 password to an HTTP proxy, and resolves the API server's name locally for a SOCKS5 proxy.
 """
 
-from __future__ import annotations
-
 import base64
 import copy
 import os

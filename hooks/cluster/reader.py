@@ -4,15 +4,13 @@ This module combines the calls in :mod:`hooks.cluster.verbs` with the parsers in
 :mod:`hooks.protocol`. It does not prefetch, and keeps nothing for a later sync.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
 from http import HTTPStatus
-from typing import Final, TypeVar
+from typing import Final
 
 from hooks import names
 from hooks.cluster import resources
@@ -73,8 +71,6 @@ from hooks.rotation.model.reader import LIST_LIMIT, WHOLE_LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
 from hooks.rotation.model.services import Service
 from hooks.rotation.state.closed_nodes import close_change
-
-Value = TypeVar("Value")
 
 _CONTROLLERS: Final = {
     "Deployment": resources.DEPLOYMENTS,
@@ -381,7 +377,7 @@ class ApiReader:
         obj = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, claim, namespace)
         return bool(parse_optional(is_single_node_claim, f"PersistentVolumeClaim {claim}", obj))
 
-    def _list(
+    def _list[Value](
         self, parse: Callable[[Json], Value], what: str, query: ListQuery
     ) -> tuple[Value, ...]:
         """Return all objects that ``query`` selects, or raise ListTooLongError if they reach its limit."""
@@ -393,7 +389,7 @@ class ApiReader:
             )
         return found
 
-    def _first(
+    def _first[Value](
         self, parse: Callable[[Json], Value], what: str, query: ListQuery
     ) -> tuple[Value, ...]:
         """Return the objects that ``query`` selects, up to its limit."""
@@ -410,7 +406,7 @@ class ApiReader:
         return if_allowed(lambda: self.api.get_one(kind, name, namespace))
 
 
-def if_allowed(read: Callable[[], Value]) -> Value | None:
+def if_allowed[Value](read: Callable[[], Value]) -> Value | None:
     """Call ``read`` and return its result, or None if RBAC forbids the read or the API lacks the kind.
 
     This lets a newer noderotation image keep working with an older ClusterRole that lacks a

@@ -5,8 +5,6 @@ part of a path. For example, a DELETE with an empty name would go to ``/nodeclai
 every NodeClaim.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 from urllib.parse import quote

@@ -4,11 +4,9 @@ This is the only place that maps an HTTP status code and a Kubernetes ``Status``
 exception from :mod:`hooks.cluster.errors`. The response formats are those of kube-apiserver v1.36.
 """
 
-from __future__ import annotations
-
 import json
 from http import HTTPStatus
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from hooks.cluster.errors import (
     AlreadyExists,
@@ -22,7 +20,7 @@ from hooks.cluster.errors import (
     Unavailable,
 )
 
-Json: TypeAlias = dict[str, Any]
+type Json = dict[str, Any]
 """A parsed JSON object."""
 
 MAX_MESSAGE_LENGTH: Final = 500
@@ -92,7 +90,7 @@ def _invalid_fields(details: Json) -> tuple[str, ...]:
 def _parse_object(body: bytes) -> Json | None:
     try:
         parsed = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return parsed if isinstance(parsed, dict) else None
 

@@ -3,8 +3,6 @@
 :mod:`hooks.drain.undo` decides what is changed. A rotation and the uninstall both send the patches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from copy import deepcopy
 from dataclasses import dataclass

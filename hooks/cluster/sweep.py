@@ -8,8 +8,6 @@ function changes annotations or cordons that a user has set.
 changes, and the caller reports the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -219,7 +217,7 @@ def is_controller_installed(connection: Connection, name: str) -> bool:
     """Return whether the DecoratorController ``name`` exists in the cluster."""
     try:
         connection.get(DECORATORCONTROLLERS.object_path(name))
-    except (NotFound, NotServed):
+    except NotFound, NotServed:
         return False
     return True
 

@@ -4,8 +4,6 @@ Only the CLI commands wait. The servers fail at once, because Metacontroller and
 their calls anyway, and a server must respond before its deadline.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import suppress

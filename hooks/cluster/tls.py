@@ -1,18 +1,15 @@
-"""Verifies the API server's certificate by the same rules on every version of Python.
+"""Verifies the API server's certificate by the same rules as kubectl.
 
-On Python 3.13 and later, urllib3 turns on OpenSSL's strict mode, which rejects a CA without a key
+urllib3 turns on OpenSSL's strict mode, which rejects a CA without a key
 identifier. Clusters that were first created on Kubernetes 1.16 or earlier can have such a CA, and
 kubectl accepts it. This module leaves strict mode off. The certificate chain, the validity period and
 the host name are still verified.
 """
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, override
 
-from typing_extensions import override
 from urllib3 import PoolManager
 from urllib3.connection import HTTPSConnection
 from urllib3.util import create_urllib3_context, resolve_cert_reqs

@@ -4,8 +4,6 @@ This module handles sockets and timeouts, and decides which failed requests are 
 :mod:`hooks.cluster.responses` interprets the response.
 """
 
-from __future__ import annotations
-
 import math
 import time
 import zlib

@@ -4,16 +4,12 @@ This module lists every API call of a rotation, and the RBAC rules of the hook s
 list. Objects are passed as plain JSON. :mod:`hooks.cluster.connection` sends the requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 from itertools import islice
-from typing import Final, Protocol, Self
-
-from typing_extensions import override
+from typing import Final, Protocol, Self, override
 
 from hooks.cluster.connection import NO_QUERY, PAGE_SIZE, Connection
 from hooks.cluster.errors import AlreadyExists, Conflict, NotFound, Refused, TooManyRequests

@@ -9,8 +9,6 @@ successful sync of the policy replaces the whole status. That removes the field,
 and also one more change that wakes all NodePools.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from datetime import datetime

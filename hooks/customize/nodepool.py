@@ -8,8 +8,6 @@ The response depends only on the NodePool's name, which never changes. That matt
 Metacontroller caches the response for 20 minutes, keyed by the NodePool's UID and generation.
 """
 
-from __future__ import annotations
-
 import json
 
 from hooks import names

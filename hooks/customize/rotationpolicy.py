@@ -8,8 +8,6 @@ Metacontroller caches the response by UID and generation. That is safe because t
 the spec, so changing it changes the generation.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The decision table in :mod:`hooks.drain.verdict` decides whether an eviction is 
 that table names the function in this module that builds the row's messages, patch and Events.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final

@@ -4,11 +4,8 @@ Each condition is a property of :class:`Facts`, computed from the objects that h
 :mod:`hooks.drain.verdict` defines the order in which the conditions are checked and the result of each.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TypeVar
 
 from hooks.drain import nodes, owner, rollout
 from hooks.drain.model import (
@@ -27,11 +24,10 @@ from hooks.drain.model import (
 )
 from hooks.drain.tracking import State, Tracking, timeout_of, tracking_of
 
-T = TypeVar("T")
 _FINISHED_PHASES = frozenset({"Succeeded", "Failed"})
 
 
-def _require(value: T | ReadFailure | Unread | None) -> T:
+def _require[T](value: T | ReadFailure | Unread | None) -> T:
     """Return the given Kubernetes object, or raise LookupError if it is unread, missing or failed to load."""
     if value is None or isinstance(value, ReadFailure | Unread):
         # The decision table checks for missing objects and failed reads first, so this indicates a bug.

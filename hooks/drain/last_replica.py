@@ -6,8 +6,6 @@ on which nodes are being drained, so concurrent requests agree on it. Before the
 explains the races.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

@@ -5,13 +5,11 @@ other modules of this package make the decisions. A missing annotation is None, 
 :class:`Malformed`. Neither is ever treated as zero.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from enum import Enum
-from typing import Final, TypeAlias
+from typing import Final
 
 LONG_AGO: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
@@ -23,16 +21,16 @@ class Malformed:
     text: str
 
 
-Stamp: TypeAlias = datetime | Malformed | None
+type Stamp = datetime | Malformed | None
 """A time from an annotation: a timezone-aware UTC time, Malformed if invalid, or None if missing."""
-Span: TypeAlias = timedelta | Malformed | None
+type Span = timedelta | Malformed | None
 """A duration from an annotation: a timedelta of any sign, Malformed if invalid, or None if missing."""
-Revision: TypeAlias = int | Malformed | None
+type Revision = int | Malformed | None
 """The deployment.kubernetes.io/revision annotation: a number, Malformed if invalid, or None if missing.
 
 :func:`hooks.protocol.apps.parse_revision` parses the annotation.
 """
-IntOrPercent: TypeAlias = int | str | None
+type IntOrPercent = int | str | None
 """A maxSurge or maxUnavailable value: a number, a percentage string, or None for the default of 25%."""
 
 

@@ -5,8 +5,6 @@ start a replacement Pod. They also find out whether the replacement could be sch
 draining Node.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks import names

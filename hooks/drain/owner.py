@@ -1,7 +1,5 @@
 """Finds the ReplicaSet and Deployment that own a Pod, and checks whether the ReplicaSet is up to date."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks.drain.model import Deployment, Kind, Owner, Pod, ReplicaSet

@@ -3,8 +3,6 @@
 The forecast and the checks before a rotation use this module, so that they need no copy of the rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta

@@ -7,8 +7,6 @@ The eviction webhook requests the rollout by setting the Deployment's ``restarte
 This module makes no API calls. :mod:`hooks.sync` and :mod:`hooks.cluster` make them.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 Users depend on these strings, and a test verifies that they do not change.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Final
 

@@ -5,8 +5,6 @@ Deployment controller of Kubernetes v1.36.3. See ``pkg/controller/deployment/uti
 (ResolveFenceposts, DeploymentComplete) and ``rolling.go``.
 """
 
-from __future__ import annotations
-
 import re
 from enum import StrEnum
 from typing import Final, NamedTuple

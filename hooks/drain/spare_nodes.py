@@ -6,8 +6,6 @@ such a Pod. The value is therefore a short duration, which ends by itself even a
 Karpenter ignores durations.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Final
 

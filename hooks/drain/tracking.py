@@ -5,8 +5,6 @@ This module also validates the ``rollout-timeout`` annotation. It compares parse
 :mod:`hooks.protocol` does the parsing.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum

@@ -4,8 +4,6 @@ If the request stayed, the Deployment would keep a second Pod that cannot start.
 count as a repeated one, and would be allowed although the old Pod is the only one that works.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime

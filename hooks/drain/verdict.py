@@ -5,8 +5,6 @@ messages for a row are built in :mod:`hooks.drain.consequences`.
 ``docs/development/design.md#the-graceful-drain`` explains the rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime

@@ -3,8 +3,6 @@
 These are plain values. :mod:`hooks.cluster` sends the patches and Events to the API server.
 """
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass
 from datetime import datetime

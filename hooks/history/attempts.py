@@ -4,8 +4,6 @@ The start time identifies an attempt. A surge stores that time on the NodeClaim 
 attempt without a successor stores it on the NodePool (``draining-at``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta

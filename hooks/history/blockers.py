@@ -4,8 +4,6 @@ The reason at the moment of the expiry is of little use, because it is usually a
 is the last reason that applied while the node could otherwise have been rotated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from datetime import datetime
 from typing import Final

@@ -5,8 +5,6 @@ anyway. The periods of a process that is killed are lost, so the gap around a cr
 outage. It is never narrower.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final

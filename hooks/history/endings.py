@@ -4,18 +4,16 @@ Karpenter stores no cause on a NodeClaim that it deletes, so the cause is inferr
 controllers leaves behind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks import names
 from hooks.history.model import Outcome
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.policy.schedule import deadline
 
-Cause: TypeAlias = tuple[Outcome | None, str]
+type Cause = tuple[Outcome | None, str]
 """An outcome and its detail, such as ``Underutilized``."""
 
 UNUSED_SUCCESSOR: Final = "UnusedSuccessor"

@@ -1,7 +1,5 @@
 """Computes the periods for which a NodePool's history can be incomplete."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime

@@ -4,8 +4,6 @@ A node's record is written when the node is gone, which is before its rotation i
 therefore kept in the NodeInventory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime

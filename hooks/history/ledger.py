@@ -6,8 +6,6 @@ end, and leaves the inventory only after that record exists. If the process dies
 process finds the entry and creates a record with the same name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Converts records and inventories to the JSON objects that are stored in the cluster."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass

@@ -4,8 +4,6 @@
 classes to JSON, and :mod:`hooks.protocol.history` parses them. Text that is not known is empty.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime

@@ -4,8 +4,6 @@ An entry only gains knowledge. A stale request or another replica's copy can the
 any time, and in any order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime

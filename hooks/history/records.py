@@ -1,7 +1,5 @@
 """Builds the RotationRecords of a node from its entry in the NodeInventory."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime

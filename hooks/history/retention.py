@@ -1,7 +1,5 @@
 """Decides which RotationRecords are deleted, and when the records must be listed again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple

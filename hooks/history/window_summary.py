@@ -1,7 +1,5 @@
 """Summarizes a policy's maintenance window after it has closed, from its NodePools and their records."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Turns an Event into the text of a notification."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Final, NamedTuple
 

@@ -1,13 +1,11 @@
 """Sends notifications in the background, so that no receiver can delay a sync."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable
 from pathlib import Path
 from queue import Full, Queue
 from threading import Event, Lock, Thread
-from typing import Final, TypeAlias
+from typing import Final
 
 from structlog import get_logger
 
@@ -22,7 +20,7 @@ RETRY_DELAYS: Final = (5.0, 30.0, 120.0, 300.0)
 """The seconds before each further attempt. Later messages wait, so that they arrive in order."""
 _MAX_RETRY_AGE: Final = 600.0
 SHUTDOWN_TIME_LIMIT: Final = 5.0
-_Delivery: TypeAlias = tuple[Receiver, Message | None, float]
+type _Delivery = tuple[Receiver, Message | None, float]
 """A receiver, its message, and the monotonic time at which the message was queued."""
 
 

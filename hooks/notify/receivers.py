@@ -4,8 +4,6 @@ A URL usually contains a token. A receiver is therefore known only by its line i
 Apprise reports is passed on, apart from an HTTP status and the kind of a TLS error.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from pathlib import Path

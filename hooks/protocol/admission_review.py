@@ -6,16 +6,13 @@ because the webhook cannot respond without it. :mod:`hooks.admission` builds the
 Recorded reviews are in tests/fixtures/recorded.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
-from typing import Annotated, Any, Final, Literal, NotRequired
+from typing import Annotated, Any, Final, Literal, NotRequired, TypedDict
 
 from pydantic import Field, TypeAdapter
-from typing_extensions import TypedDict
 
 from hooks.drain.model import Review
 from hooks.protocol.common_fields import Name
@@ -207,7 +204,7 @@ def _parse_invalid_review(body: bytes, error: ShapeError) -> AdmissionRequest:
     try:
         # Python's parser accepts some documents that pydantic's refuses, such as deeply nested ones.
         shape = from_object(AnswerableShape, json.loads(body))
-    except (ValueError, RecursionError, ShapeError):
+    except ValueError, RecursionError, ShapeError:
         raise error from None
     version = _response_version(shape.get("apiVersion"))
     return AdmissionRequest(shape["request"]["uid"], version, error)

@@ -5,8 +5,6 @@ invalid annotation value raises no error: the result holds the raw text in a ``M
 field that the API server would have rejected raises :class:`ShapeError`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 from typing import Final

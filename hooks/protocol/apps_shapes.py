@@ -3,10 +3,9 @@
 :mod:`hooks.protocol.apps` converts the validated objects to dataclasses.
 """
 
-from typing import Annotated, NotRequired
+from typing import Annotated, NotRequired, TypedDict
 
 from pydantic import AliasPath, ConfigDict, Field, StrictBool, StrictInt, with_config
-from typing_extensions import TypedDict
 
 from hooks.protocol.common_fields import ConditionDetail, Name
 from hooks.protocol.core_shapes import PodAffinity, SelectorShape, TolerationShape

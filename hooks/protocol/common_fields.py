@@ -6,10 +6,9 @@ requirements.
 
 from collections.abc import Iterable
 from datetime import datetime
-from typing import Annotated, Any, Final, NotRequired
+from typing import Annotated, Any, Final, NotRequired, TypedDict
 
 from pydantic import Field, StrictInt
-from typing_extensions import TypedDict
 
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.durations import parse_timestamp

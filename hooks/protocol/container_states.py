@@ -1,7 +1,5 @@
 """Parsing of what the kubelet reports about the starts and the crashes of containers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final

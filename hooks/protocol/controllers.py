@@ -1,9 +1,8 @@
 """Parsing of Deployments, ReplicaSets, StatefulSets, Jobs and their autoscalers into numbers of Pods."""
 
-from typing import Final, NotRequired
+from typing import Final, NotRequired, TypedDict
 
 from pydantic import StrictBool, StrictInt
-from typing_extensions import TypedDict
 
 from hooks import names
 from hooks.drain.rollout import why_no_surge

@@ -5,8 +5,6 @@ field that the API server would have rejected raises :class:`ShapeError`. Annota
 validated.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from datetime import timedelta

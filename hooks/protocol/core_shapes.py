@@ -5,10 +5,9 @@ annotation key to the Python field name declared here. For example,
 ``noderotation.io/do-not-disrupt-owned`` becomes ``owned``.
 """
 
-from typing import Annotated, NotRequired
+from typing import Annotated, NotRequired, TypedDict
 
 from pydantic import Field, StrictBool, StrictInt
-from typing_extensions import TypedDict
 
 from hooks import names
 from hooks.protocol.common_fields import (

@@ -7,12 +7,9 @@ objects. :mod:`hooks.protocol.apps` parses the Deployment, and :mod:`hooks.sync`
 Recorded requests are in tests/fixtures/recorded/deployment-rollout.jsonl.gz.
 """
 
-from __future__ import annotations
-
-from typing import Final
+from typing import Final, TypedDict
 
 from pydantic import TypeAdapter
-from typing_extensions import TypedDict
 
 from hooks.drain.model import Deployment
 from hooks.protocol.apps import deployment_from

@@ -4,8 +4,6 @@ Nothing here raises an error. The API server accepts many budgets that Karpenter
 in a file has not been validated at all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from types import MappingProxyType

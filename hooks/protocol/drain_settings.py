@@ -1,11 +1,8 @@
 """Parsing of the objects that configure the eviction webhook, to find out what it protects."""
 
-from __future__ import annotations
-
-from typing import Annotated
+from typing import Annotated, TypedDict
 
 from pydantic import AliasPath, Field
-from typing_extensions import TypedDict
 
 from hooks.protocol import placement
 from hooks.protocol.core_shapes import SelectorShape

@@ -3,8 +3,6 @@
 :mod:`hooks.app.errors` maps the exception to an HTTP status.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 MAX_PATH_LENGTH: Final = 512

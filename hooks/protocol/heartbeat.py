@@ -1,12 +1,8 @@
 """Parsing of the heartbeat: the field ``status.lastSyncAt``, which one RotationPolicy has for the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
-from typing import Any, Final, NamedTuple
-
-from typing_extensions import TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from hooks.rotation.model.durations import parse_timestamp
 

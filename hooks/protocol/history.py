@@ -3,14 +3,11 @@
 Unknown JSON members are ignored, so that a later release can add some.
 """
 
-from __future__ import annotations
-
 from dataclasses import fields, is_dataclass
 from datetime import datetime
-from typing import Final
+from typing import Final, TypedDict
 
 from pydantic import ConfigDict, with_config
-from typing_extensions import TypedDict
 
 from hooks.history.manifests import json_name
 from hooks.history.model import NodeInventory, RotationRecord

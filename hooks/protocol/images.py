@@ -1,7 +1,5 @@
 """Parsing of the images of a Pod, and of the status of a pre-pull Pod."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks import names

@@ -7,14 +7,11 @@ objects in a request, and :mod:`hooks.sync` builds the response. The request fie
 Recorded requests are in tests/fixtures/recorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Annotated, Final, TypeVar
+from typing import Annotated, Final, TypedDict
 
 from pydantic import Field, TypeAdapter
-from typing_extensions import TypedDict
 
 from hooks import names
 from hooks.protocol.claim_shapes import ClaimShape
@@ -31,9 +28,6 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-
-S = TypeVar("S")
-V = TypeVar("V")
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,7 +138,7 @@ def parse_customize(body: bytes) -> str:
     return from_bytes(_CUSTOMIZE, body)["parent"]["metadata"]["name"]
 
 
-def parse_object_map(
+def parse_object_map[S, V](
     field: str, read: Callable[[S], V], shapes: Mapping[str, S] | None
 ) -> tuple[V, ...]:
     """Parse every object in one group of a Metacontroller request, such as the related Nodes.

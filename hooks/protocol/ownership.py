@@ -4,8 +4,6 @@ The hook server, ``suggest --apply`` and ``sweep`` all ask here. Nothing raises 
 have anything in these fields.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Parsing of the Pod fields that restrict which nodes a Pod can be scheduled on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Parsing of the Events (events.k8s.io/v1) about a Pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

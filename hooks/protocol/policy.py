@@ -10,16 +10,13 @@ The schema is in :mod:`hooks.protocol.policy_shapes`, the error messages are in
 :mod:`hooks.protocol.manifests.errors`, and :mod:`hooks.rotation.policy` interprets valid policies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
 from types import MappingProxyType
-from typing import Annotated, Any, Final, NotRequired
+from typing import Annotated, Any, Final, NotRequired, TypedDict
 
 from pydantic import Field, ValidationError
-from typing_extensions import TypedDict
 
 from hooks.lru import LRUCache
 from hooks.protocol.common_fields import Name, require_timestamp

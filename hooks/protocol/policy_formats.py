@@ -4,8 +4,6 @@ Each type has a regular expression, which the CRD repeats, and an error message 
 also check what a regular expression cannot, such as the range of a duration.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from datetime import datetime, timedelta

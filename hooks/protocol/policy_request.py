@@ -9,15 +9,12 @@ The parser ignores the request fields ``controller``, ``children`` and ``finaliz
 Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Annotated, Final, NotRequired
+from typing import Annotated, Final, NotRequired, TypedDict
 
 from pydantic import Field, OnErrorOmit, TypeAdapter
-from typing_extensions import TypedDict
 
 from hooks import names
 from hooks.protocol.common_fields import READY

@@ -1,13 +1,9 @@
 """Parsing of the response to an instant query of Prometheus's HTTP API."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from http import HTTPStatus
-from typing import Any, Final, Literal, NotRequired
-
-from typing_extensions import TypedDict
+from typing import Any, Final, Literal, NotRequired, TypedDict
 
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.validation import adapter_for, from_bytes, from_object

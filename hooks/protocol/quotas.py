@@ -1,10 +1,6 @@
 """Parsing of ResourceQuotas into what a namespace may still use."""
 
-from __future__ import annotations
-
-from typing import NotRequired
-
-from typing_extensions import TypedDict
+from typing import NotRequired, TypedDict
 
 from hooks.protocol.common_fields import Name, Quantities, parse_quantities
 from hooks.protocol.validation import from_object

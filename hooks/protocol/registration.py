@@ -5,8 +5,6 @@ of the NodePool. A patch of the disruption budgets is such an edit, but fixes no
 the failure until a node joins, or the template or the node class changes.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from typing import Final

@@ -1,11 +1,8 @@
 """Parsing of Services and EndpointSlices, which say through which nodes a load balancer reaches Pods."""
 
-from __future__ import annotations
-
-from typing import Final, NotRequired
+from typing import Final, NotRequired, TypedDict
 
 from pydantic import StrictBool
-from typing_extensions import TypedDict
 
 from hooks.protocol.common_fields import Name
 from hooks.protocol.validation import from_object

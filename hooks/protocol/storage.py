@@ -3,14 +3,11 @@
 These objects determine which nodes can use a volume, and how many volumes a node can attach.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Annotated, Final, NotRequired
+from typing import Annotated, Final, NotRequired, TypedDict
 
 from pydantic import AliasChoices, AliasPath, Field, StrictInt
-from typing_extensions import TypedDict
 
 from hooks import names
 from hooks.protocol.core_shapes import NodeTerms

@@ -1,7 +1,5 @@
 """Parses the annotations that a dataclass declares with ``Stored``. The type of each field decides how."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Mapping

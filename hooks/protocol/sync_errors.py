@@ -1,7 +1,5 @@
 """Finds the API server's rejection of a placeholder Pod in one of Metacontroller's SyncError Events."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import datetime

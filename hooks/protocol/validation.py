@@ -4,21 +4,17 @@ A validation failure is raised as :class:`ShapeError` with the path of the inval
 are in the other modules of this package.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from pydantic import TypeAdapter, ValidationError
 
 from hooks.protocol.errors import MAX_PATH_LENGTH, ShapeError
 
-T = TypeVar("T")
-
 _ADAPTERS: Final[dict[type, TypeAdapter[Any]]] = {}
 
 
-def from_bytes(adapter: TypeAdapter[T], body: bytes) -> T:
+def from_bytes[T](adapter: TypeAdapter[T], body: bytes) -> T:
     """Parse a JSON body and validate it against a schema, skipping fields that the schema does not list.
 
     Raises ShapeError if the body is not JSON or does not match the schema.
@@ -34,14 +30,14 @@ def from_bytes(adapter: TypeAdapter[T], body: bytes) -> T:
         raise _shape_error(error) from None
 
 
-def adapter_for(shape: type[T]) -> TypeAdapter[T]:
+def adapter_for[T](shape: type[T]) -> TypeAdapter[T]:
     """Return the validator for a schema. Building one takes milliseconds, so each is built only once."""
     if shape not in _ADAPTERS:
         _ADAPTERS[shape] = TypeAdapter(shape)
     return _ADAPTERS[shape]
 
 
-def from_object(shape: type[T], value: object) -> T:
+def from_object[T](shape: type[T], value: object) -> T:
     """Validate already parsed JSON against a schema and return the result, or raise ShapeError."""
     try:
         return adapter_for(shape).validate_python(value)

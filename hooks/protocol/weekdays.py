@@ -1,7 +1,5 @@
 """Parses lists of weekdays as people write them, such as ``Mon-Fri``, ``sat, sunday`` or ``daily``."""
 
-from __future__ import annotations
-
 from typing import Final
 
 _DAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")

@@ -9,16 +9,14 @@ The type of a step's argument shows which objects exist:
 
 :mod:`hooks.rotation.move_context` has the input of the steps that move Pods.
 
-Attributes marked ``@lazy`` are computed once, on first use, and may read from the API server.
+Attributes marked ``@cached_property`` are computed once, on first use, and may read from the API server.
 """
-
-from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import cached_property
 
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_move.failover import Primary, primaries_on
 from hooks.rotation.checks.may_move.released_pods import released_dead_pods
 from hooks.rotation.checks.may_move.rounds import pods_of_all_rounds, pods_of_later_rounds
@@ -89,29 +87,29 @@ class View:
         # The manifest that a step puts in its decision to keep the placeholder Pod.
         self.kept_placeholder = manifest_to_keep(self.pod)
 
-    @lazy
+    @cached_property
     def governance(self) -> Governance:
         """The RotationPolicy that applies to the NodePool, or the reason why no policy applies."""
         return governance_of(self.obs)
 
-    @lazy
+    @cached_property
     def governed(self) -> Governed | None:
         """The NodePool together with its RotationPolicy, or None if no valid policy applies."""
         policy = self.governance.policy
         return None if policy is None else Governed(self.obs, policy)
 
-    @lazy
+    @cached_property
     def terms(self) -> Terms:
         """The terms on which a Pod is judged if no rotation knows more about its workload."""
         return Terms((self.governance.policy or DEFAULT_POLICY).safety.recovery_timeout)
 
-    @lazy
+    @cached_property
     def open_pools(self) -> frozenset[str]:
         """The names of the NodePools to whose nodes this NodePool's rotations may move Pods now."""
         policy = self.governance.policy or DEFAULT_POLICY
         return open_pools(self.reader, self.pool.name, policy, self.obs.policies, self.now)
 
-    @lazy
+    @cached_property
     def _claims_by_name(self) -> Mapping[str, Claim]:
         return {claim.name: claim for claim in self.obs.all_claims}
 
@@ -119,7 +117,7 @@ class View:
         """Return the NodeClaim with this name from the sync request, or None if the request has none."""
         return self._claims_by_name.get(name) if name else None
 
-    @lazy
+    @cached_property
     def claim(self) -> Claim | None:
         """The old NodeClaim of this rotation, or None if there is no rotation or the NodeClaim is gone."""
         return None if self.lane.anchor is None else self._find_active_claim(self.lane.anchor)
@@ -135,17 +133,17 @@ class View:
         # Without a recorded UID, accept a NodeClaim of this name only if it belongs to this NodePool.
         return current if self.lane.anchor_uid or current.pool == self.pool.name else None
 
-    @lazy
+    @cached_property
     def failures_reader(self) -> Reader:
         """A reader with a short timeout, which the upkeep and the gauges share for the failed workloads."""
         return self.reader.briefly()
 
-    @lazy
+    @cached_property
     def survey_reader(self) -> Reader:
         """A reader with a short timeout, for the nodes that are examined in turn during a rollout."""
         return self.reader.briefly()
 
-    @lazy
+    @cached_property
     def pause_reason(self) -> Reason | None:
         """Whether the user's freeze or a hold pauses the NodePool's rotations, or None if neither does."""
         return self.pool.pause_reason(self.now)
@@ -171,7 +169,7 @@ class View:
         owner = self.claim_named(host.owner_claim)
         return owner or next((c for c in self.obs.all_claims if c.node_name == host.name), None)
 
-    @lazy
+    @cached_property
     def strays(self) -> Upkeep:
         """The API requests that clean up Nodes and NodeClaims after rotations that no longer exist."""
         return plan_orphan_cleanup(self.obs, self.reader)
@@ -189,13 +187,13 @@ class Governed:
         """The timing values derived from the policy and NodePool, such as the age at which nodes rotate."""
         return self.situation.schedule
 
-    @lazy
+    @cached_property
     def situation(self) -> Situation:
         """The time, NodePool, policy and other inputs for checking whether a rotation may start."""
         tracked = other_rotating_claims(self.obs.pool, self.obs.lane)
         return Situation(self.obs, self.policy, still_draining(self.obs.claims, tracked))
 
-    @lazy
+    @cached_property
     def pool_blocker(self) -> StartBlocker | None:
         """The reason why no rotation can start in this NodePool now, or None if nothing blocks a start."""
         return pool_blocker(self.situation)
@@ -216,7 +214,7 @@ class Rotation:
         self.now = view.now
         self.reader = view.reader
 
-    @lazy
+    @cached_property
     def brief_reader(self) -> Reader:
         """A reader with a short timeout, for the reads that the rotation can do without."""
         return self.reader.briefly()
@@ -258,7 +256,7 @@ class Rotation:
             return self.claim.move.successor
         return "" if self.view.pod is None else self.view.pod.node_name
 
-    @lazy
+    @cached_property
     def host(self) -> Node | None:
         """The Node named ``host_name``, or None. It is read from the API server if the request lacks it."""
         if not self.host_name:
@@ -311,7 +309,7 @@ class GovernedRotation(Rotation):
             return False
         return abs(self.now - hold.since) < self.policy.safety.recovery_timeout
 
-    @lazy
+    @cached_property
     def planning(self) -> Situation:
         """The situation from which the selection plans early rotations. This may read the Pods of nodes."""
         return self.view.loads.inform(self.governed.situation)
@@ -332,7 +330,7 @@ class GovernedRotation(Rotation):
         """The pre-pull whose failure ends this attempt (``failurePolicy: Fail``), or None."""
         return fatal_pull(self.policy, self.claim)
 
-    @lazy
+    @cached_property
     def cancellation(self) -> Reason | None:
         """The reason to roll back without counting a failure, such as a halt, or None if there is none."""
         return cancellation(self.governed.situation, self.claim)
@@ -344,7 +342,7 @@ class GovernedRotation(Rotation):
         # While this is false, there is no point in asking the API server whether the new node is ready.
         return pod is not None and pod.phase == "Running" and not pod.deleting
 
-    @lazy
+    @cached_property
     def not_ready_reason(self) -> Reason | None:
         """The reason why the old node cannot be drained yet, or None if the new node can take its Pods.
 
@@ -374,17 +372,17 @@ class GovernedRotation(Rotation):
         """
         return self.objection is not None and self.objection.awaits_failover
 
-    @lazy
+    @cached_property
     def not_up_reason(self) -> Reason | None:
         """The reason why the placeholder Pod is not running on a healthy new node yet, or None if it is."""
         # Unlike not_ready_reason, this does not check whether the old node's Pods can move there.
         return surge_ready(self.reader, self.view.open_pools, self.claim, self.successor)
 
-    @lazy
+    @cached_property
     def _pre_delete_objection(self) -> Objection | None:
         return find_delete_objection(self.reader, self.deletion(), self.pool, self.claim)
 
-    @lazy
+    @cached_property
     def primaries(self) -> list[Primary]:
         """The primaries of databases on the old node, whose operators may fail over at the cordon."""
         # The start has read the node's Pods, so other rotations need not do that again before the cordon.
@@ -407,7 +405,7 @@ class GovernedRotation(Rotation):
         is_delayed = is_labelled or self.policy.cordon is Cordon.WHEN_READY
         return is_delayed and not self.is_cordoned
 
-    @lazy
+    @cached_property
     def conflicting_reservations(self) -> tuple[WorkloadReservation, ...]:
         """A record for each other rotation that leaves no room for one of this rotation's workloads.
 
@@ -425,14 +423,14 @@ class GovernedRotation(Rotation):
         pods = pods_with_volumes(self.reader, old.name)
         return choose_pools(self.view.obs, self.reader, self.policy, self.claim, old, pods)
 
-    @lazy
+    @cached_property
     def pods_to_move(self) -> list[Pod]:
         """The Pods of the old node that a move would evict and watch."""
         pods = pods_of_all_rounds(self.reader, self.policy.safety, self.claim, self.now)
         later = pods_of_later_rounds(self.reader, self.claim)
         return [pod for pod in pods if pod.key not in later]
 
-    @lazy
+    @cached_property
     def departures(self) -> list[Departure]:
         """The workloads whose Pods others have taken off the old node during this attempt."""
         return self.read_departures(self.reader)
@@ -449,7 +447,7 @@ class GovernedRotation(Rotation):
         found = find_departures(reader, record, self.claim.node_name, new_nodes)
         return own_departures(reader, found, self.lane, self.claim.node_name)
 
-    @lazy
+    @cached_property
     def will_move_pods(self) -> bool:
         """Whether a move has yet to begin, so that Karpenter's drain is not the next thing to happen."""
         if not self.policy.move_first or not self.is_surge or self.claim.move is not None:
@@ -463,7 +461,7 @@ class GovernedRotation(Rotation):
         # Such a move has no replacement to watch, but Karpenter's drain would not evict these Pods.
         return bool(released_dead_pods(self.reader, self.claim, self.now))
 
-    @lazy
+    @cached_property
     def move_refusal(self) -> Reason | None:
         """The reason why the move must not begin now, or None. The check reads from the API server."""
         if not self.will_move_pods:
@@ -501,7 +499,7 @@ class GovernedRotation(Rotation):
             if belongs_to(pod, each.workload)
         )
 
-    @lazy
+    @cached_property
     def delete_refusal(self) -> Reason | None:
         """The reason why the old NodeClaim must not be deleted now, or None if deleting it is safe.
 
@@ -509,7 +507,7 @@ class GovernedRotation(Rotation):
         """
         return delete_guard(self.reader, self.deletion())[0]
 
-    @lazy
+    @cached_property
     def retry_blocker(self) -> StartBlocker | None:
         """The reason why noderotation cannot retry this failed rotation now, or None if it can."""
         return start_blocker(self.governed.candidate(self.reader, self.claim, self.lane.mode))

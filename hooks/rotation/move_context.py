@@ -1,13 +1,11 @@
 """The input of the steps that move the old node's Pods: a rotation, with this sync's reads of its Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
+from functools import cached_property
 from typing import NamedTuple
 
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_move.detach import may_detach, may_detach_dead_pod
 from hooks.rotation.checks.may_move.failover import pods_kept_for_failover
 from hooks.rotation.checks.may_move.released_pods import released_dead_pods
@@ -83,7 +81,7 @@ class MovingRotation(GovernedRotation):
         self.safety = rotation.policy.safety
         self.patience = rotation.policy.safety.recovery_timeout
 
-    @lazy
+    @cached_property
     def _reading(self) -> list[Progress] | ReadError:
         try:
             shared = shares_in(self.lane.workloads)
@@ -113,7 +111,7 @@ class MovingRotation(GovernedRotation):
             return with_second_scout(workloads, outcomes)
         return outcomes
 
-    @lazy
+    @cached_property
     def _may_break_a_lock(self) -> bool:
         is_allowed = self.safety.on_last_chance is not OnLastChance.EXPIRE
         return is_allowed and is_last_chance_for_a_lock(self, self.move.started)
@@ -145,7 +143,7 @@ class MovingRotation(GovernedRotation):
         """Whether a replacement Pod has been late, so that the move goes back."""
         return any(each.record.has_failed for each in self.workloads)
 
-    @lazy
+    @cached_property
     def has_no_way_back(self) -> bool:
         """Whether the old node has failed, so that only its deletion can free its Pods."""
         return not self.move.has_turned_back and is_dead(self.reader, self.claim)
@@ -155,12 +153,12 @@ class MovingRotation(GovernedRotation):
         """Whether a Pod stays Terminating, and its workload recovers only when the old node is gone."""
         return any(each.needs_deletion for each in self.workloads)
 
-    @lazy
+    @cached_property
     def is_last_chance(self) -> bool:
         """Whether the node expires unless this attempt rotates it, or has passed its drift deadline."""
         return is_last_chance(self, self.move.started)
 
-    @lazy
+    @cached_property
     def unfinished(self) -> list[Progress]:
         """The workloads that keep the old node from being deleted."""
         unfinished = [each for each in self.workloads if not each.is_done]
@@ -199,7 +197,7 @@ class MovingRotation(GovernedRotation):
         # An admission policy that refuses the reopening must not keep the old node for ever.
         return self.now - self.soak_ends <= self.patience
 
-    @lazy
+    @cached_property
     def last_pods_to_evict(self) -> list[Pod]:
         """The detached Pods of a complete move, and the unready Pods that would block Karpenter's drain."""
         # If an admission policy refuses the evictions, the checks before the deletion decide in the end.
@@ -210,7 +208,7 @@ class MovingRotation(GovernedRotation):
         detached = [pod for pod in on_old_node if pod.detached and not pod.deleting]
         return detached + released_dead_pods(self.reader, self.claim, self.now)
 
-    @lazy
+    @cached_property
     def pods_to_detach(self) -> frozenset[str]:
         """The Pods that are detached when their turn comes, because their PDB refuses the eviction."""
         pods = []
@@ -238,19 +236,19 @@ class MovingRotation(GovernedRotation):
         has_detached = any(each.detached for each in self.workloads)
         return is_due and not has_detached and not self.view.is_paused
 
-    @lazy
+    @cached_property
     def last_objection(self) -> Objection | None:
         """The reason to keep the old node although the move is complete, or None."""
         return objection_to_drain(self.reader, self.deletion(), self.pool, self.claim)
 
-    @lazy
+    @cached_property
     def kept_pods(self) -> frozenset[str]:
         """The Pods that must stay on the old node until a database has failed over."""
         if not self.lane.has_primary and not self.claim.failovers:
             return frozenset()
         return pods_kept_for_failover(self.reader, self.policy.safety, self.claim)
 
-    @lazy
+    @cached_property
     def ending(self) -> Ending | None:
         """Why the move ends in this sync, or None if it continues."""
         if self.move.has_turned_back:
@@ -283,7 +281,7 @@ class MovingRotation(GovernedRotation):
     def _is_canary(self) -> bool:
         return self.lane.to_verify is not None and self.lane.to_verify.canary
 
-    @lazy
+    @cached_property
     def reason_to_stop(self) -> Ending | None:
         """Why no further Pod is evicted, or None if the move may go on."""
         # An abort comes first, because it also hurries a move that has stopped already.

@@ -7,12 +7,10 @@ on the old NodeClaim, so the next sync can continue after a crash.
 the first row whose condition is true.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from hooks import names
 from hooks.rotation.checks.may_start.retries import node_may_be_tried_again
@@ -54,11 +52,9 @@ from hooks.rotation.upkeep.move_permissions import review_permissions
 from hooks.rotation.upkeep.registration import record_registration
 from hooks.rotation.upkeep.urgent import review_urgent_request
 
-ContextT = TypeVar("ContextT")
-
 
 @dataclass(frozen=True, slots=True)
-class Row(Generic[ContextT]):
+class Row[ContextT]:
     """One rule of the rotation state machine: if its conditions are true, the sync calls ``action``."""
 
     step: Step
@@ -77,7 +73,7 @@ class Row(Generic[ContextT]):
 
 
 @dataclass(frozen=True, slots=True)
-class Section(Generic[ContextT]):
+class Section[ContextT]:
     """A group of state machine rules with a shared precondition, such as "the old NodeClaim is gone"."""
 
     description: str

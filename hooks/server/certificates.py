@@ -5,8 +5,6 @@ Each error message names the environment variable that points to the faulty file
 warns before the certificate expires.
 """
 
-from __future__ import annotations
-
 import ssl
 import time
 from collections.abc import Callable

@@ -4,8 +4,6 @@ Most of these are requests that gunicorn's HTTP parser rejects. The responses ha
 as the application's errors, whose status codes are defined in :mod:`hooks.app.errors`.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

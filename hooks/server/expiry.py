@@ -5,8 +5,6 @@ server keeps running with the expired certificate, because stopping would not he
 :mod:`hooks.server.certificates` loads the certificate files.
 """
 
-from __future__ import annotations
-
 import ssl
 import time
 from collections.abc import Callable
@@ -89,6 +87,6 @@ def not_after(context: ssl.SSLContext, cert: Path) -> float | None:
             with suppress(ssl.SSLWantReadError):
                 step()
         peer_cert = client_side.getpeercert()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return float(ssl.cert_time_to_seconds(str((peer_cert or {})["notAfter"])))

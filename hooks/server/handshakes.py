@@ -4,8 +4,6 @@ It manages a connection from the moment it is accepted until the handshake ends,
 handshakes. The TLS context comes from :mod:`hooks.server.certificates`.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 import time

@@ -5,8 +5,6 @@ gunicorn still parses and validates every request that is handed to a thread. In
 the request line and the headers.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from enum import Enum, auto

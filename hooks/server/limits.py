@@ -5,8 +5,6 @@ carry a real request. Existing connections are closed instead. :mod:`hooks.serve
 closing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from operator import attrgetter

@@ -6,8 +6,6 @@ time ("lingering"). This runs in the event loop, so a client that does not close
 other client.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 import time

@@ -4,8 +4,6 @@ gunicorn would listen only on IPv4 for an address without a host, such as ``:808
 probes could then never reach the server in an IPv6-only cluster.
 """
 
-from __future__ import annotations
-
 import socket
 from typing import Final
 

@@ -3,16 +3,13 @@
 The format matches the hooks' own log lines, which :mod:`hooks.telemetry.log` writes.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import Any, Final, override
 
 from gunicorn.config import Config
 from gunicorn.glogging import Logger
-from typing_extensions import override
 
 LISTENING: Final = "Listening at: "
 """The prefix of the log message in which gunicorn lists its listening addresses."""

@@ -4,15 +4,12 @@ There is only one worker, because the hooks keep their in-memory state in that p
 restarts the worker for being slow. :mod:`hooks.wiring` builds the application that the worker serves.
 """
 
-from __future__ import annotations
-
 import gc
 import math
 from collections.abc import Callable
-from typing import Final
+from typing import Final, override
 
 from gunicorn.app.base import BaseApplication
-from typing_extensions import override
 
 from hooks.app.checks import HookToken
 from hooks.app.routes import WsgiApp

@@ -5,8 +5,6 @@ so gunicorn's HTTP parser sees only bytes that have already arrived. :mod:`hooks
 decides when enough of a request has arrived.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 from errno import ECONNRESET
@@ -30,7 +28,7 @@ def receive(peer: socket.socket) -> bytes | None:
     """
     try:
         return peer.recv(TLS_RECORD_BYTES if isinstance(peer, ssl.SSLSocket) else MAX_READ_BYTES)
-    except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
+    except BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError:
         return None
     except OSError:
         return b""

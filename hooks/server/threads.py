@@ -5,8 +5,6 @@ application produces no response. A thread never waits for a client to send data
 read the response. :mod:`hooks.server.worker` receives the requests.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 import sys
@@ -15,12 +13,11 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from errno import EPIPE
 from functools import partial
 from threading import BoundedSemaphore
-from typing import Any, Final, Protocol
+from typing import Any, Final, Protocol, override
 
 from gunicorn.http import Request, RequestParser
 from gunicorn.http.errors import ParseException
 from gunicorn.workers.gthread import TConn, ThreadWorker
-from typing_extensions import override
 
 from hooks.app.routes import ARRIVAL_TIME_KEY, BACKGROUND_RUNNER_KEY
 from hooks.server.error_responses import build_error_response

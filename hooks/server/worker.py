@@ -9,8 +9,6 @@ Related work is in other modules: TLS handshakes in :mod:`hooks.server.handshake
 connections to drop under load in :mod:`hooks.server.limits`.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 import time
@@ -18,11 +16,10 @@ from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
 from selectors import EVENT_READ
-from typing import Final
+from typing import Final, override
 
 from gunicorn.http.errors import LimitRequestHeaders, ParseException
 from gunicorn.workers.gthread import TConn
-from typing_extensions import override
 
 from hooks.app.checks import HookToken
 from hooks.server.certificates import Certificates
@@ -176,7 +173,7 @@ class WholeRequestWorker(BufferedThreadWorker):
     def _is_valid_token(self, token: bytes | None) -> bool:
         try:
             return token is not None and self.token.admits(token)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             # The token file is unusable. The application reports that in its response.
             return False
 
@@ -199,7 +196,7 @@ class WholeRequestWorker(BufferedThreadWorker):
         try:
             conn.sock.settimeout(0)
             self.poller.register(conn.sock, EVENT_READ, partial(self._on_readable, conn))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             self._close(conn)
         else:
             self._linger(conn)

@@ -4,8 +4,6 @@ The request only shows that a patch may be due. The patch itself is computed fro
 the API server, so a stale or forged request changes no budget.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

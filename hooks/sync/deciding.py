@@ -3,8 +3,6 @@
 The hook and ``make search`` both decide through these functions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

@@ -7,8 +7,6 @@ the rollout ends. :mod:`hooks.drain` makes the decisions.
 Any failure raises an exception, so the hook never returns a partial response.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import suppress
@@ -93,7 +91,7 @@ class DeploymentSync:
             # The patch also sets the `rolled-for` annotation, which prevents a second patch for the
             # same request.
             send_deployment_patch(api, step.patch, raw)
-        except (Conflict, NotFound):
+        except Conflict, NotFound:
             # The Deployment was changed or deleted after it was read. Try again soon.
             return replace(step, patch=None, announcements=(), resync_after=SHORT_RESYNC)
         self.begun.put(_request_key(live), _request_key(live))

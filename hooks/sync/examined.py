@@ -4,8 +4,6 @@ Any change to a NodeClaim causes a sync. Without this memory, each of those sync
 Nodes and their Pods again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 from threading import Lock

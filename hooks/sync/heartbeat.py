@@ -4,8 +4,6 @@ Only a completed NodePool sync writes the time. A recent time therefore proves t
 hook server, and that the hook server reaches the API server.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final

@@ -4,15 +4,13 @@ A sync only appends what it saw to a queue, so no failure or delay here can affe
 fails stays in the ledgers of :mod:`hooks.history.ledger`, and is tried again after a later sync.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from threading import Lock
-from typing import Final, TypeAlias
+from typing import Final
 
 from structlog import get_logger
 
@@ -31,7 +29,7 @@ from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.reports.events import event_about, event_name
 from hooks.sync.pool_history import Clients, PoolHistory
 
-Connect: TypeAlias = Callable[[float], tuple[Api, HistoryApi]]
+type Connect = Callable[[float], tuple[Api, HistoryApi]]
 """A function that returns API clients whose calls all end within the given number of seconds."""
 
 TIME_LIMIT: Final = 10.0
@@ -176,7 +174,7 @@ class HistoryWriter:
                 self._pools[name].ledger.pruned_before = newest + timedelta(seconds=1)
                 try:
                     self._pools[name].write(clients, now)
-                except (Refused, MalformedObject):
+                except Refused, MalformedObject:
                     # This NodePool keeps its records until the next list. Its own syncs report the problem.
                     self._expired = deque(each for each in self._expired if each.pool != name)
                     batch = [each for each in batch if each.pool != name]

@@ -1,7 +1,5 @@
 """Runs a policy's ``safety.holdWhile`` queries for one NodePool sync."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ A failure raises an exception, which results in an HTTP error. The hook never re
 response, because Metacontroller would apply it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -131,7 +129,7 @@ class NodePoolSync:
         for lane in lanes:
             try:
                 decisions.append(self._sync_lane(lane, api, request_id, shared, run_queries))
-            except (OutOfTime, Unavailable):
+            except OutOfTime, Unavailable:
                 # All lanes share one deadline. The decisions of earlier lanes must still reach
                 # Metacontroller, so only fail the sync if there are none.
                 if not decisions:

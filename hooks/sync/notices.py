@@ -1,7 +1,5 @@
 """Adds the NodePool's present state to the notifications that a sync is about to send."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

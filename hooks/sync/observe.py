@@ -1,7 +1,5 @@
 """Converts a parsed sync request and the server's settings into the input of the rotation logic."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.protocol.nodepool_request import SyncRequest

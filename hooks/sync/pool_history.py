@@ -1,7 +1,5 @@
 """Brings the stored history of one NodePool up to date with its :class:`hooks.history.ledger.Ledger`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -82,7 +80,7 @@ class PoolHistory:
             self._must_read = True
             try:
                 self.metadata = clients.history.write_inventory(inventory, self.metadata)
-            except (Conflict, NotFound):
+            except Conflict, NotFound:
                 if not attempts_left:
                     raise
             else:

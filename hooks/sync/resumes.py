@@ -3,8 +3,6 @@
 Such a halt leaves no trace in the cluster. Only a process that has recently seen the halt can report it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime
 from typing import Final

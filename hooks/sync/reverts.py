@@ -4,8 +4,6 @@ Such a tool can undo any annotation that would count the patches, so each proces
 allows a few more patches, and changes nothing else.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final

@@ -7,8 +7,6 @@ Unknown values are omitted instead of being set to null. The API server drops nu
 status would never match the response.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -5,8 +5,6 @@ A full sync of that request would repeat all reads of the previous sync, and its
 rejected as a conflict. Meanwhile, the sync that can make progress would have to wait.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Emits the summary of each maintenance window, as a part of the RotationPolicy's sync."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -103,5 +101,5 @@ class WindowSummaries:
         try:
             found = api.list_all(resources.ROTATIONRECORDS, labels=labels)
             return [parse_rotation_record(each) for each in found]
-        except (Refused, NotServed, ShapeError):
+        except Refused, NotServed, ShapeError:
             return None

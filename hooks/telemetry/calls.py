@@ -3,8 +3,6 @@
 This module defines the values of the ``result`` label. :mod:`hooks.cluster.verbs` makes the calls.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

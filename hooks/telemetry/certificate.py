@@ -4,14 +4,12 @@
 from the certificate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import override
 
 from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
-from typing_extensions import override
 
 from hooks.telemetry import definitions
 from hooks.telemetry.families import Labels, gauge_of

@@ -4,8 +4,6 @@ Tests check the documentation, the alert rules and the dashboard against these d
 other modules of this package provide the values.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 

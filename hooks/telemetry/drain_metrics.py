@@ -4,15 +4,12 @@
 end of a rollout is counted only once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
-from typing import Final
+from typing import Final, override
 
 from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
-from typing_extensions import override
 
 from hooks.drain.last_replica import DENIALS
 from hooks.drain.reasons import FAILURES, Answer, Outcome, Reason

@@ -5,8 +5,6 @@ Karpenter, retries every few seconds and gets the same response. This module the
 it has logged, and does not repeat a line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from datetime import timedelta
 from types import MappingProxyType

@@ -4,19 +4,16 @@
 :mod:`hooks.telemetry.definitions` names the metrics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TypeAlias
+from typing import override
 
 from prometheus_client import Counter, Histogram, disable_created_metrics
 from prometheus_client.metrics_core import GaugeMetricFamily
 from prometheus_client.metrics_core import Metric as Family
-from typing_extensions import override
 
 from hooks.telemetry import definitions
 
-Labels: TypeAlias = tuple[str, ...]
+type Labels = tuple[str, ...]
 
 # Otherwise each counter and histogram would export an additional `_created` series.
 disable_created_metrics()  # type: ignore[no-untyped-call]

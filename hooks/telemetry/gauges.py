@@ -4,8 +4,6 @@ Durations become seconds, times become Unix timestamps, and booleans become 0 or
 halt or of a return become label values.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from math import inf
 from typing import Final

@@ -5,8 +5,6 @@ the API call has been made. An ongoing condition, such as a stuck drain, is logg
 details change.
 """
 
-from __future__ import annotations
-
 import logging
 import sys
 from collections.abc import Set as AbstractSet

@@ -8,20 +8,17 @@ a NodePool's gauges, and :mod:`hooks.cluster.events` ensures that each Event, su
 completed rotation, is counted only once.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
 from threading import Lock
-from typing import Final
+from typing import Final, override
 
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
-from typing_extensions import override
 
 from hooks import names
 from hooks.rotation.model.decision import Decision, PoolGauges, Urgency

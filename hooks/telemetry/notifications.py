@@ -1,12 +1,10 @@
 """The Prometheus metric of the notifications."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
+from typing import override
 
 from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
-from typing_extensions import override
 
 from hooks.telemetry import definitions
 from hooks.telemetry.families import new_counter

@@ -1,7 +1,5 @@
 """Define the change to one NodePool or RotationPolicy, and how to show it and undo it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

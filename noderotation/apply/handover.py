@@ -1,7 +1,5 @@
 """Wait until the hook server keeps the disruption budgets, before any edit that relies on them."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from dataclasses import replace

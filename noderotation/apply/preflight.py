@@ -1,7 +1,5 @@
 """Check that noderotation can take over the nodes, before Karpenter's drift is blocked."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

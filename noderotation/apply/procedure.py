@@ -1,7 +1,5 @@
 """Run ``suggest --apply``: check, show, ask, write, wait, run ``doctor``, and offer the reserve."""
 
-from __future__ import annotations
-
 import signal
 import threading
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Turn the required steps of a suggestion into writes, and set aside those that belong in Git."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Wait until the hook server has accepted a RotationPolicy."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from typing import Any, Final

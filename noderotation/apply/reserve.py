@@ -1,7 +1,5 @@
 """Work out and describe the reserve that ``--apply`` offers: an ``expireAfter`` longer than ``maxAge``."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Describe what ``--apply`` is about to change, and what is left to do afterwards."""
 
-from __future__ import annotations
-
 import shlex
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Hand drifted nodes back to Karpenter, for ``noderotation sweep``."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

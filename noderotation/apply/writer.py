@@ -1,7 +1,5 @@
 """Write edits without overwriting a concurrent change, and keep track of which ones were made."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from typing import Any, Final
@@ -46,7 +44,7 @@ class Writer:
             try:
                 self._attempt(edit)
                 break
-            except (Conflict, Unavailable):
+            except Conflict, Unavailable:
                 if attempt == _ATTEMPTS:
                     raise
                 time.sleep(RETRY_SECONDS)
@@ -73,7 +71,7 @@ class Writer:
             else:
                 operations = patch_between(current, _edited(current, edit))
                 self._connection.patch(path, operations, query=self._query)
-        except (Conflict, NotFound, Refused):
+        except Conflict, NotFound, Refused:
             self.unconfirmed = earlier
             raise
 

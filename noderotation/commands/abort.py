@@ -4,8 +4,6 @@ The command only writes an abort annotation on the NodePool. The hook server (wh
 then rolls the rotation back as if it had timed out, and removes the annotation when the rotation has ended.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime

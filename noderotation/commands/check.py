@@ -1,7 +1,5 @@
 """``noderotation check`` validates RotationPolicies against NodePools, from files or from a cluster."""
 
-from __future__ import annotations
-
 import click
 
 from hooks.rotation.model.name_lists import format_name_list

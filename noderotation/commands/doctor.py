@@ -3,8 +3,6 @@
 This module has the flags. The checks and their output are in :mod:`noderotation.doctor`.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

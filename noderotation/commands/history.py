@@ -1,7 +1,5 @@
 """Implement ``noderotation history``, which lists past rotations and the nodes that ended without one."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Final
 

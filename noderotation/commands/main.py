@@ -5,8 +5,6 @@ only when the subcommand runs, so that the servers never load the forecast. The 
 :mod:`noderotation.simulator`, which is not included in the server's container image.
 """
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import io
@@ -15,10 +13,9 @@ import sys
 from contextlib import ExitStack, redirect_stdout, suppress
 from pathlib import Path
 from types import MappingProxyType
-from typing import Final
+from typing import Final, override
 
 import click
-from typing_extensions import override
 
 from noderotation.console import TOO_DEEP, InputError, print_text
 from noderotation.flags.connection import connection_flags

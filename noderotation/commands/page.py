@@ -1,7 +1,5 @@
 """Implement ``noderotation page``, which serves the rotation forecast as a web page that updates itself."""
 
-from __future__ import annotations
-
 import os
 from contextlib import ExitStack, suppress
 

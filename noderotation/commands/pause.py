@@ -1,7 +1,5 @@
 """Implement ``noderotation pause``, which sets or removes the freeze annotation of NodePools."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

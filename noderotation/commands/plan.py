@@ -1,7 +1,5 @@
 """Implement ``noderotation plan``, which forecasts when each node will be rotated or will expire."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace

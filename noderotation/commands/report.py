@@ -1,7 +1,5 @@
 """Implement ``noderotation report``, which shows whether any node was too old or still runs an image."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

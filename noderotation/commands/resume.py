@@ -3,8 +3,6 @@
 The command only removes records from the NodePool's annotations. The hook server sees that in its next sync.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ NodeClaims. The rotations still wait for a maintenance window, must pass the usu
 the usual order. With ``--now``, the NodePool annotation ``rotate-now`` opens a window for these nodes.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

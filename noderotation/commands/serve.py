@@ -5,14 +5,12 @@ stale Pods, annotations and labels that earlier rotations left behind. The evict
 and requires no CRDs. It only needs an API server that responds.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import threading
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
@@ -30,10 +28,8 @@ from hooks.telemetry.log import configure
 from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster, resume_rotations
 from noderotation.console import InputError
 
-Command = TypeVar("Command", bound=Callable[..., Any])
 
-
-def setting_flags(command: Command) -> Command:
+def setting_flags[Command: Callable[..., Any]](command: Command) -> Command:
     """Add a flag for each server setting to a click command. A flag overrides its environment variable."""
     option_pairs = zip(options_of(None), options_of(Only.EVICTION), strict=True)
     for option, eviction in reversed(list(option_pairs)):

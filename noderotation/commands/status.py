@@ -4,8 +4,6 @@ The output lists the rotations in progress and explains why no new rotation star
 nodes that are due for rotation will be rotated.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Container, Sequence
 from contextlib import suppress

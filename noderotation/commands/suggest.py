@@ -1,7 +1,5 @@
 """Implement ``noderotation suggest``, which writes RotationPolicies for a cluster and tests them."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from datetime import datetime

@@ -4,8 +4,6 @@ An administrator runs the command when uninstalling noderotation. A placeholder 
 noderotation creates to make Karpenter provision a successor.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Implement ``noderotation version``, which prints the same as ``--version`` and needs no cluster."""
 
-from __future__ import annotations
-
 from importlib.metadata import version
 
 import click

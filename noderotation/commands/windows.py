@@ -4,8 +4,6 @@ The output says whether a window is open now and when the next one opens, and it
 windows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Final

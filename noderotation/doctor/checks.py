@@ -1,7 +1,5 @@
 """Runs all groups of checks in order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final

@@ -1,7 +1,5 @@
 """Checks that the descheduler, if the cluster has one, leaves the Pods of closed and cordoned nodes alone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

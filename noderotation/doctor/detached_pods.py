@@ -1,7 +1,5 @@
 """Checks that no Pod has been left outside its ReplicaSet, where it would never get a new release."""
 
-from __future__ import annotations
-
 from hooks import names
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.resources import PODS

@@ -4,12 +4,10 @@ Each write is built from a real node of the NodePool by the code that a rotation
 ServiceAccount that would really send it, because admission policies often treat users differently.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from http import HTTPStatus
 from typing import Final
 
@@ -21,7 +19,6 @@ from hooks.cluster.parsing import parse_api_object, parse_named
 from hooks.cluster.patches import build_node_patch, build_patch
 from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, NODES, PODS, UNFINISHED, Resource
 from hooks.cluster.responses import Json
-from hooks.lazy import lazy
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
@@ -446,17 +443,17 @@ class _Trial:
     def _hook_user(self) -> str:
         return self.shared.impersonate(self.installation.require_hook_server().user)
 
-    @lazy
+    @cached_property
     def _pool(self) -> Pool:
         pool = self.installation.client.get(NODEPOOLS.object_path(self.name))
         return parse_named(parse_nodepool, "NodePool", pool)
 
-    @lazy
+    @cached_property
     def _policy(self) -> Policy:
         """The NodePool's RotationPolicy, or a policy with the defaults if it has none."""
         return _governance(self.installation, dict(self._pool.labels)).policy or DEFAULT_POLICY
 
-    @lazy
+    @cached_property
     def _sample(self) -> _Sample:
         """The largest of the NodePool's first nodes that is not being rotated or deleted.
 

@@ -1,7 +1,5 @@
 """Reads the Events in which Metacontroller reports errors about noderotation."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import dataclass

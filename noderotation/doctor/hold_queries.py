@@ -1,7 +1,5 @@
 """Runs the queries of each RotationPolicy's ``safety.holdWhile``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import partial

@@ -5,8 +5,6 @@ exists. This module watches the counters of those calls. Only a counter that ris
 counter's value may be days old. If the counters cannot be read, :mod:`noderotation.doctor.traces` decides.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections import Counter
@@ -14,7 +12,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks import names
 from hooks.cluster.errors import ClusterError
@@ -58,7 +56,7 @@ _UNAUTHORIZED_FIX: Final = (
     "docs/guides/upgrade.md describes."
 )
 
-Counts: TypeAlias = Counter[tuple[str, bool, str]]
+type Counts = Counter[tuple[str, bool, str]]
 """The number of calls by Pod, by whether the call was a NodePool sync, and by HTTP status."""
 
 

@@ -1,8 +1,7 @@
 """Finds the parts of an installation that several checks need, and reads each part only once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Final
 
 from hooks import names, settings
@@ -11,7 +10,6 @@ from hooks.cluster.dry_run import DryRunClient
 from hooks.cluster.errors import Refused
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
-from hooks.lazy import lazy
 from noderotation.doctor.results import CannotCheck
 from noderotation.doctor.workloads import Workload, find
 from noderotation.forecast.release import HOOK_SERVER, INSTALL_COMMAND, release_of
@@ -40,17 +38,17 @@ class Installation:
     ca_file: str | None = None
     """The file with the cluster's CA, from the user's kubeconfig."""
 
-    @lazy
+    @cached_property
     def hook_server(self) -> Workload | None:
         """The Deployment of the hook server, or None if it does not exist."""
         return self._deployment(HOOK_SERVER)
 
-    @lazy
+    @cached_property
     def eviction_server(self) -> Workload | None:
         """The Deployment of the eviction webhook, or None if it does not exist."""
         return self._deployment(names.EVICTION_SERVER)
 
-    @lazy
+    @cached_property
     def webhook_configuration(self) -> Json | None:
         """The ValidatingWebhookConfiguration of the graceful drain, or None if it does not exist."""
         return find(
@@ -78,7 +76,7 @@ class Installation:
             return f"Run `{INSTALL_COMMAND}`."
         return release_of(server.manifest).advice(values, manifests)
 
-    @lazy
+    @cached_property
     def placeholder_settings(self) -> settings.Settings:
         """The hook server's settings for placeholder Pods. All other settings have their defaults."""
         server = self.require_hook_server()
@@ -96,7 +94,7 @@ class Installation:
                 str(error),
             ) from error
 
-    @lazy
+    @cached_property
     def controllers(self) -> dict[str, Json | None]:
         """The objects that tell Metacontroller to call the hooks, by kind and name. None if missing."""
         decorators = [names.DECORATOR_CONTROLLER]
@@ -110,7 +108,7 @@ class Installation:
         paths[f"CompositeController {composite}"] = COMPOSITECONTROLLERS.object_path(composite)
         return {name: find(self.client, path) for name, path in paths.items()}
 
-    @lazy
+    @cached_property
     def metacontroller(self) -> Workload:
         """The StatefulSet or Deployment of Metacontroller. Raise CannotCheck unless there is exactly one."""
         namespace = self.metacontroller_account.partition(":")[0] or None
@@ -130,7 +128,7 @@ class Installation:
             f"If Metacontroller runs in this cluster, label it {names.APP_NAME_LABEL}=metacontroller.",
         )
 
-    @lazy
+    @cached_property
     def metacontroller_user(self) -> str:
         """The user name of Metacontroller's ServiceAccount."""
         if self.metacontroller_account:
@@ -148,12 +146,12 @@ class Installation:
                 str(error),
             ) from error
 
-    @lazy
+    @cached_property
     def policies(self) -> list[Json]:
         """The RotationPolicies of the cluster."""
         return self.client.first(resources.ROTATIONPOLICIES.collection_path(), MAX_OBJECTS)
 
-    @lazy
+    @cached_property
     def nodepools(self) -> list[Json]:
         """The NodePools of the cluster."""
         return self.client.first(resources.NODEPOOLS.collection_path(), MAX_OBJECTS)

@@ -3,8 +3,6 @@
 Each permission is one SubjectAccessReview, which the API server answers without storing it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Final
@@ -50,7 +48,7 @@ def lacks_permission(installation: Installation, needed: Iterable[Permission]) -
     try:
         user = installation.require_hook_server().user
         answers = [_ask(installation, user, one) for one in needed]
-    except (CannotCheck, ReadError):
+    except CannotCheck, ReadError:
         return False
     return not all(answer.get("allowed") for answer in answers)
 

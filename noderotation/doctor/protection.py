@@ -1,7 +1,5 @@
 """Checks that each NodePool has the disruption budgets that its RotationPolicy relies on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from functools import partial

@@ -1,7 +1,5 @@
 """Prints the results of the checks, and derives the exit status from them."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ The installed command has no manifests, so it needs this list.
 tests/unit/noderotation/doctor/test_permissions.py verifies that the list and the manifests agree.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from hooks import names

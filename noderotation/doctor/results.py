@@ -1,7 +1,5 @@
 """Defines the result of a check, and turns a check that could not be made into a result too."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Checks that noderotation's servers run, and looks for properties of the cluster that would stop them."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from importlib.metadata import version

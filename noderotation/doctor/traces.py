@@ -6,8 +6,6 @@ the hook server periodically and reports every failure in an Event. So the calls
 have been running for a whole period, and no such Event is newer than the last trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Checks the versions of Kubernetes, Karpenter's API, Metacontroller and noderotation's CRDs."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ The webhook's ``failurePolicy`` is Ignore, so the API server hides a failed call
 a dry-run eviction of a reserved Pod name, to which the webhook responds with a known warning.
 """
 
-from __future__ import annotations
-
 import time
 from typing import Final
 

@@ -1,9 +1,8 @@
 """Reads the image, the settings and the Pods of a Deployment or StatefulSet."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
+from functools import cached_property
 from typing import Final
 
 from hooks import settings
@@ -11,7 +10,6 @@ from hooks.cluster.dry_run import DryRunClient
 from hooks.cluster.errors import NotFound, NotServed
 from hooks.cluster.resources import PODS, UNFINISHED, Resource
 from hooks.cluster.responses import Json
-from hooks.lazy import lazy
 from hooks.rotation.model.selectors import Requirement, Selector, format_selector
 from noderotation.doctor.results import CannotCheck
 
@@ -24,7 +22,7 @@ def find(client: DryRunClient, path: str) -> Json | None:
     """Return the object at an API path, or None if the object or its kind does not exist."""
     try:
         return client.get(path)
-    except (NotFound, NotServed):
+    except NotFound, NotServed:
         return None
 
 
@@ -77,7 +75,7 @@ class Workload:
         account = self.pod_spec.get("serviceAccountName") or "default"
         return f"system:serviceaccount:{self.namespace}:{account}"
 
-    @lazy
+    @cached_property
     def pods(self) -> list[Json]:
         """The workload's Pods that have not finished and are not being deleted."""
         pods = self.client.first(

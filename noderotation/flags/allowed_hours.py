@@ -1,7 +1,5 @@
 """Define the flags with which ``noderotation suggest`` is given the hours in which rotations may start."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

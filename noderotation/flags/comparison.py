@@ -1,7 +1,5 @@
 """Define the flags of ``plan`` and ``page`` for the working hours and for the run time of Jobs."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

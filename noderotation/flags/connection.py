@@ -1,15 +1,13 @@
 """Define the flags that choose a cluster and a user. As with kubectl, they may also precede the command."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Final, TypeAlias
+from typing import Final
 
 import click
 
 from hooks.cluster.impersonation import is_sendable
 
-_Value: TypeAlias = str | tuple[str, ...] | None
+type _Value = str | tuple[str, ...] | None
 
 
 def _with_earlier_value(context: click.Context, flag: click.Parameter, value: _Value) -> _Value:

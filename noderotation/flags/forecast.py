@@ -4,8 +4,6 @@ A command receives the flags as two objects: a :class:`Source` (what to read) an
 (what the forecast assumes).
 """
 
-from __future__ import annotations
-
 import gc
 from functools import wraps
 from typing import Final

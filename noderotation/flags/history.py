@@ -1,7 +1,5 @@
 """Define and interpret the flags that ``history`` and ``report`` share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Tell the name of a NodePool from the names of input files, in the arguments of ``noderotation status``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

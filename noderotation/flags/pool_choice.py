@@ -1,7 +1,5 @@
 """Let a command change one NodePool or all of them, and report how far it got if a change fails."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Define the flags with which the user asks ``noderotation plan`` about a part of the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Define and interpret the flags of a rotation request, for ``rotate`` and ``plan``."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from datetime import date, datetime, timedelta, tzinfo

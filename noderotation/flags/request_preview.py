@@ -1,7 +1,5 @@
 """Preview a rotation request for ``noderotation plan --rotate-image`` and ``plan --by``."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import click

@@ -1,22 +1,19 @@
 """Define the flags that mean the same in every command, and pass groups of flags to a command as objects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 from inspect import signature
-from typing import Final, TypeAlias
+from typing import Final, override
 
 import click
-from typing_extensions import override
 
 from noderotation.flags.connection import connection_flags
 from noderotation.inputs.access import Access
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import note_missing_zone
 
-Callback: TypeAlias = Callable[..., None]
-Flags: TypeAlias = Callable[[Callback], Callback]
+type Callback = Callable[..., None]
+type Flags = Callable[[Callback], Callback]
 """A decorator that adds flags or arguments to a click command."""
 
 

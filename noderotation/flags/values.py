@@ -1,7 +1,5 @@
 """Define the flags whose values are durations or time zones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, Final

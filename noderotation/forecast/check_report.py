@@ -6,8 +6,6 @@ The report shows which RotationPolicy applies to each NodePool. It also lists th
 the report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Say who replaces the Drifted nodes of each NodePool, and when, for ``check``, ``plan`` and ``status``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Assume what the hook server does to the disruption budgets, once manifests have reached the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime

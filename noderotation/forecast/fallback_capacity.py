@@ -4,8 +4,6 @@ After an expiry, Karpenter chooses freely where the Pods go. A rotation asks for
 Consolidation makes up for that difference, so these findings mostly concern NodePools without it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from hooks import names

@@ -1,7 +1,5 @@
 """Find the working nodes that Karpenter would replace with faulty ones, once noderotation lets go of them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from hooks.rotation.model.moves import Return

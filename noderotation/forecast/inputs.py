@@ -1,14 +1,10 @@
 """Define the parsed objects of a cluster, from which the check and the forecast are computed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Literal
-
-from typing_extensions import override
+from typing import Any, Literal, override
 
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.nodepool import Pool

@@ -1,7 +1,5 @@
 """Find the old nodes that keep ``do-not-disrupt`` because a release in mid-move may hide a bad image."""
 
-from __future__ import annotations
-
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool

@@ -1,7 +1,5 @@
 """Tell from the heartbeat whether noderotation has stopped syncing."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final

@@ -4,8 +4,6 @@ Until such Pods have had their time to start, nothing counts as failed. A user w
 PodDisruptionBudget blocks the old nodes, and might relax it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from datetime import datetime

@@ -4,15 +4,13 @@ A node and its successors are followed through the timetable for a year. The win
 for every due node, and exclusions are left out, because they do not repeat.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cached_property
 from math import ceil
 from typing import Final, NamedTuple
 
-from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, format_human_duration, format_manifest_duration
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -76,7 +74,7 @@ class NodeLife:
         """Whether the limit is the policy's ``maxAge``."""
         return self.limit != self.timetable.schedule.expire_after
 
-    @lazy
+    @cached_property
     def by_calendar(self) -> Change | None:
         """The switch from ``auto`` to ``calendar``, if it is worthwhile."""
         if not self.timetable.policy.is_auto:
@@ -84,7 +82,7 @@ class NodeLife:
         change = self._test([], self._on_calendar, self.timetable.pool)
         return change if change.saving >= WORTHWHILE_SAVING else None
 
-    @lazy
+    @cached_property
     def best_change(self) -> Change | None:
         """The change that saves the most replacements, if nodes are replaced far more often than needed."""
         if self.factor <= COSTLY_FACTOR:
@@ -100,7 +98,7 @@ class NodeLife:
         # Of changes that help about equally, the first one gives up the least.
         return next((each for each in helpful if each.saving > most - _LEAST_SAVING), None)
 
-    @lazy
+    @cached_property
     def longer_life(self) -> Change | None:
         """The few more hours of the limit with which a node reaches one more window, if allowed."""
         return self._longer_by(ZERO)
@@ -153,7 +151,7 @@ class NodeLife:
             steps.append("set rotateAhead to true")
         return Change(" and ".join(steps), life, 1 - self.average / life, pool)
 
-    @lazy
+    @cached_property
     def _misses_today(self) -> int:
         return self._misses(self.timetable.policy)
 

@@ -3,8 +3,6 @@
 :mod:`hooks.protocol.ownership` decides who owns a field.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Work out what a freeze does not stop, and which nodes it leaves to expire."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime

@@ -4,14 +4,12 @@ The forecast replaces each node by one node of the same NodePool. It knows neith
 types nor how the scheduler packs Pods.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.nodepool import Pool
@@ -46,7 +44,7 @@ from noderotation.forecast.report import Report
 _CAPACITY_TYPES: Final = ("on-demand", "spot")
 _PLATFORM_LABELS: Final = (names.ARCH_LABEL, names.OS_LABEL)
 _ARCHITECTURES: Final = ("amd64", "arm64")
-DisplacedPod: TypeAlias = tuple[Pod, Claim, tuple[str, ...]]
+type DisplacedPod = tuple[Pod, Claim, tuple[str, ...]]
 
 
 def doubts_about_pools(

@@ -4,8 +4,6 @@ The defaults of a RotationPolicy differ from it, because they must not change un
 :mod:`hooks.rotation.policy.max_age` computes the reserve between ``maxAge`` and ``expireAfter``.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from types import MappingProxyType

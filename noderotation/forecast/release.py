@@ -1,7 +1,5 @@
 """Describe how noderotation was installed, so that advice can name the command that changes it."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Combine a cluster's rotation forecast with the configuration problems that ``noderotation check`` finds."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 The whole cluster is simulated first, so the part always agrees with the full plan.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

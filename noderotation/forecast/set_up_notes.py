@@ -1,7 +1,5 @@
 """Point out settings that are valid, but probably do not do what the user expects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final

@@ -1,7 +1,5 @@
 """Define the parsed objects of a cluster, from which a forecast is computed."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from datetime import datetime

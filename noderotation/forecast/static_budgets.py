@@ -4,8 +4,6 @@ Such a budget has no name or owner, and may have reached the NodePool through Gi
 content. A budget that could have another purpose is not recognized.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta

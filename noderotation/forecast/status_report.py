@@ -1,7 +1,5 @@
 """Collect what ``noderotation status`` reports."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime

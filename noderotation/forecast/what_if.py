@@ -1,7 +1,5 @@
 """Forecast a cluster before and after the user's manifests, under the same assumptions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

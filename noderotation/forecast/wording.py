@@ -1,7 +1,5 @@
 """Format the times, durations, numbers and names that occur in sentences."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final

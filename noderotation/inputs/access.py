@@ -4,8 +4,6 @@ If the cluster is unreachable, a command prints an error and exits with status 1
 kubeconfig is unusable, the command exits with status 2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

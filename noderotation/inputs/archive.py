@@ -1,10 +1,7 @@
 """Parse RotationRecords, NodeInventories and the objects that exist now into an :class:`Archive`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from datetime import datetime
-from typing import TypeVar
 
 from hooks import names
 from hooks.history.coverage import last_written
@@ -16,8 +13,6 @@ from hooks.rotation.model.durations import parse_timestamp
 from noderotation.forecast.history.archive import Archive, InvalidObject
 from noderotation.inputs.documents import Document, Json, text_at
 from noderotation.inputs.snapshot import SnapshotBuilder
-
-Parsed = TypeVar("Parsed")
 
 
 def parse_archive(
@@ -67,7 +62,7 @@ def parse_archive(
     )
 
 
-def _parse(
+def _parse[Parsed](
     parse: Callable[[object], Parsed], value: Json, invalid: list[InvalidObject]
 ) -> Iterator[Parsed]:
     """Yield the parsed object, or else append its problem to ``invalid``."""

@@ -5,8 +5,6 @@ kinds are ignored, and a message informs the user. :mod:`noderotation.inputs.doc
 :mod:`hooks.protocol` parses each kind.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
@@ -167,7 +165,9 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[Note]) -> Inputs:
     pool_files = [parse_nodepool_file(document.value) for document in pools]
     return Inputs(
         policies=tuple(parse_policy(document.value) for document in policies),
-        pools=tuple(map(_with_likely_listing, (file.pool for file in pool_files), pools)),
+        pools=tuple(
+            map(_with_likely_listing, (file.pool for file in pool_files), pools, strict=True)
+        ),
         claims=tuple(
             parse_document(parse_nodeclaim, _with_default_uid(document)) for document in claims
         ),

@@ -1,7 +1,5 @@
 """Find the NodeClaim that a user means, who may have given the name of its Node."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import click

@@ -5,14 +5,10 @@ objects that have not been read. Those objects are then read, and the question i
 nothing is missing. The last answer is therefore the same as with all objects of the cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
-from typing import Final, TypeVar
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks import names
 from hooks.cluster.resources import UNFINISHED
@@ -28,8 +24,6 @@ from noderotation.inputs.listing import KINDS, REQUIRED_KINDS, Listing, Query, p
 from noderotation.inputs.overlays import Overlays
 from noderotation.inputs.snapshot import AUTOSCALER
 from noderotation.inputs.source import Source
-
-Answer = TypeVar("Answer")
 
 _SMALL_KINDS: Final = (names.POLICY_KIND, "NodePool", "DaemonSet", "DecoratorController")
 _PLACEHOLDERS: Final = Query("Pod", labels=names.SURGE_FOR)
@@ -93,7 +87,7 @@ class OnDemandReader:
         self.snapshot = listing.objects.build()
         """The objects that have been read so far. They include all NodePools and RotationPolicies."""
 
-    def answer(self, question: Callable[[Fleet], Answer]) -> Answer:
+    def answer[Answer](self, question: Callable[[Fleet], Answer]) -> Answer:
         """Return what ``question`` would return for the whole cluster. It is called several times."""
         while True:
             members = {each.name: getattr(self.snapshot.fleet, each.name) for each in fields(Fleet)}

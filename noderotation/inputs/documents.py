@@ -5,15 +5,13 @@ A file may contain several documents, List objects and arrays. Each object is re
 :mod:`noderotation.inputs.text_values` parses the text.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import Any, Final
 
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.manifests.suggestions import format_value
@@ -21,8 +19,7 @@ from noderotation.console import MAX_DEPTH, TOO_DEEP, InputError, print_note
 from noderotation.inputs.file_text import MIB, UnusableText, read_text
 from noderotation.inputs.text_values import parse_values
 
-Json: TypeAlias = dict[str, Any]
-Value = TypeVar("Value")
+type Json = dict[str, Any]
 
 STDIN: Final = "-"
 CLUSTER: Final = "the cluster"
@@ -59,7 +56,7 @@ def text_at(value: Json, section: str, key: str) -> str:
     return text if isinstance(text, str) else ""
 
 
-def parse_document(read: Callable[[object], Value], document: Document) -> Value:
+def parse_document[Value](read: Callable[[object], Value], document: Document) -> Value:
     """Parse a document with the function ``read``, and return the result.
 
     If the object is malformed, raise :class:`InputError` with the names of the file and the

@@ -1,7 +1,5 @@
 """Collect the objects that determine which Deployments the graceful drain protects."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final

@@ -3,8 +3,6 @@
 The format is recognized by the content and not by the file's name, so standard input works too.
 """
 
-from __future__ import annotations
-
 import codecs
 import gzip
 import io

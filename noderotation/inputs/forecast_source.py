@@ -1,7 +1,5 @@
 """Read the input of a forecast from files or from a cluster, and choose the time at which it starts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime

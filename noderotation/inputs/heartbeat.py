@@ -1,7 +1,5 @@
 """Find the heartbeat of the hook server in the RotationPolicies of a cluster or a dump."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Turn the ``policies`` in Helm values into the RotationPolicies that the chart would create."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import Final

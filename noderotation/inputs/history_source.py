@@ -1,7 +1,5 @@
 """Read the input of ``history`` and ``report`` from files or from a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from http import HTTPStatus

@@ -4,8 +4,6 @@ Each function keeps the line breaks of what it removes, so that a later error na
 function also reports what it removed, by calling ``note`` with a sentence.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Final

@@ -10,18 +10,16 @@ The values are built straight from libyaml's events. PyYAML's loaders first buil
 document, which takes several times as much time and memory.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterator
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import yaml
 
 from noderotation.inputs.file_text import whole_if_possible
 
-_Event: TypeAlias = Any
+type _Event = Any
 """One of PyYAML's event classes, which share no typed interface."""
 
 _TAG: Final = "tag:yaml.org,2002:"

@@ -3,8 +3,6 @@
 Each page is parsed and then discarded, so the JSON of a large cluster is never in memory at once.
 """
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence

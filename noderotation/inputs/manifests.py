@@ -1,10 +1,8 @@
 """Tell the objects that describe a cluster from the manifests that the user wants to try on it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from pathlib import PurePath
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks import names
 from noderotation.console import InputError
@@ -12,7 +10,7 @@ from noderotation.inputs.documents import Document, Json, mapping_at, text_at
 from noderotation.inputs.merging import PDB, differences
 from noderotation.inputs.modelled import configures_drain, type_of
 
-Key: TypeAlias = tuple[str, str, str, str]
+type Key = tuple[str, str, str, str]
 
 _HASH: Final = "karpenter.sh/nodepool-hash"
 NAMESPACED_KINDS: Final = frozenset(

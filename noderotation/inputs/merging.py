@@ -4,12 +4,10 @@ The tools differ in what they do with a field that the manifest omits. A manifes
 field is a patch, and omits nothing on purpose.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
@@ -19,7 +17,7 @@ from hooks.rotation.model.disruption import DEFAULT_BUDGETS
 from noderotation.forecast.ownership import manager_of
 from noderotation.inputs.documents import Document, Json, mapping_at, text_at
 
-Path: TypeAlias = tuple[str, ...]
+type Path = tuple[str, ...]
 
 PDB: Final = "PodDisruptionBudget"
 PDB_LIMITS: Final = ("minAvailable", "maxUnavailable")

@@ -1,7 +1,5 @@
 """List the kinds and fields whose change the forecast models. For any other change, it cannot tell."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

@@ -3,8 +3,6 @@
 Nothing is written. :mod:`noderotation.inputs.reactions` adds what the cluster would do about each change.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import replace
@@ -274,7 +272,7 @@ def _is_part_of(part: object, whole: object) -> bool:
     if isinstance(part, dict) and isinstance(whole, dict):
         return all(_is_part_of(member, whole.get(key)) for key, member in part.items())
     if isinstance(part, list) and isinstance(whole, list):
-        return len(part) == len(whole) and all(map(_is_part_of, part, whole))
+        return len(part) == len(whole) and all(map(_is_part_of, part, whole, strict=True))
     return part == whole
 
 

@@ -4,8 +4,6 @@ A forecast of such a part looks better than the truth, because a Pod that is mis
 :mod:`noderotation.inputs.snapshot` writes the notes about a kind of object that is missing altogether.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from hooks import names

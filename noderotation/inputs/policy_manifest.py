@@ -3,8 +3,6 @@
 The API server removes the traces of these mistakes when it stores the policy, so only a file shows them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.rotation.model.codes import Finding, ObjectCode, warning

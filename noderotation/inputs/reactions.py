@@ -1,7 +1,5 @@
 """Work out how a cluster reacts to a changed object: what it refuses, and what its controllers update."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial

@@ -3,8 +3,6 @@
 If a kind of object is missing from the input, a note tells the user what the forecast cannot know.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress

@@ -1,16 +1,13 @@
 """Define where a command reads its objects, and which time counts as now."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Final, override
 
 import click
-from typing_extensions import override
 
 from hooks.cluster.admin import AdminClient
 from noderotation.console import CannotTell, InputError, print_caveat

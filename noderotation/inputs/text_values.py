@@ -3,15 +3,13 @@
 Such a text results from appending the output of several commands to one file.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import unicodedata
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from typing import Final, TypeAlias
+from typing import Final
 
 import yaml
 
@@ -19,7 +17,7 @@ from noderotation.inputs.file_text import MIB, UnusableText, require_text, whole
 from noderotation.inputs.kubectl_noise import without_logs, without_messages
 from noderotation.inputs.kubectl_yaml import load_documents
 
-Parsed: TypeAlias = tuple[int, object]
+type Parsed = tuple[int, object]
 """The line in which a value begins, and the value."""
 
 MAX_YAML_BYTES: Final = 64 * MIB

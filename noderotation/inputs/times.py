@@ -1,7 +1,5 @@
 """Parse the times that the user gives with flags such as ``--at``."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, tzinfo
 from typing import Final

@@ -1,15 +1,11 @@
 """This module formats the report of ``noderotation check`` as JSON or as human-readable text."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from itertools import groupby
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration

@@ -3,8 +3,6 @@
 A NodePool without ``jobs.closeBefore`` and without closed nodes gets neither.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 

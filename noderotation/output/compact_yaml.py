@@ -1,7 +1,5 @@
 """Write YAML in few lines: a value stays on the line of its key if it fits there."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping

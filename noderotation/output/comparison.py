@@ -1,7 +1,5 @@
 """Show a plan beside what Karpenter does alone, as text and as JSON members."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple

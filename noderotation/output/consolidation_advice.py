@@ -4,8 +4,6 @@ Consolidation can evict the Pods of a workload while a rotation drains another n
 The advice is not a finding, so it does not affect the exit status.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

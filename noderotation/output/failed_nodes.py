@@ -1,7 +1,5 @@
 """Describe the nodes whose last attempt has failed. Every answer about such a node begins with this."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import tzinfo
 from typing import Final

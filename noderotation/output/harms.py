@@ -1,7 +1,5 @@
 """Rank everything that a forecast has found by the harm that it does."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple

@@ -3,11 +3,9 @@
 Other programs rely on the names and the structure of the JSON fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
@@ -29,7 +27,7 @@ from noderotation.output.present import present_fields
 from noderotation.output.protection import gap_fields
 from noderotation.output.rollout_json import progress_json
 
-JsonObject: TypeAlias = dict[str, object]
+type JsonObject = dict[str, object]
 _NO_POLICY: Final = (
     "The input contains no RotationPolicy, so no node is rotated. The member karpenterAlone lists the"
     " nodes that expire."

@@ -4,11 +4,9 @@ A :class:`Screen` passes all text through :func:`printable`, so that no name or 
 send control codes to the terminal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from noderotation.console import printable as printable  # noqa: PLC0414 - part of this module's interface
 from noderotation.forecast.wording import counted, short_node_name
@@ -39,7 +37,9 @@ def table_lines(
         titles = [header[n] for n in kept]
         lines = _aligned([titles, *cells])
         if max(map(width_of, lines)) > width:
-            lines = _aligned([*zip(*map(_split_title, titles, sizes), strict=True), *cells])
+            lines = _aligned(
+                [*zip(*map(_split_title, titles, sizes, strict=True), strict=True), *cells]
+            )
         if len(kept) == 1 or max(map(width_of, lines)) <= width:
             break
         if sizes[0] > max(width // 3 - 1, *sizes[1:]):
@@ -57,7 +57,7 @@ def table_lines(
 
 def _aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    return ["  ".join(map(str.ljust, row, widths, strict=True)).rstrip() for row in rows]
 
 
 def _split_title(title: str, size: int) -> tuple[str, str]:
@@ -182,7 +182,7 @@ class Items(NamedTuple):
     required: int = 0
 
 
-Block: TypeAlias = str | Table | Items
+type Block = str | Table | Items
 """A string is a paragraph that is always shown."""
 GAP: Final = Items("", [""], wanted=SCREEN_HEIGHT)
 """An empty line between two topics, which gives way only to required and urgent rows."""

@@ -5,8 +5,6 @@ text is therefore put in a code span. Some chat services act on mentions and lin
 characters that form those are replaced by escape sequences.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Build the members that the JSON outputs of several commands have in common."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from noderotation.forecast.check_report import Row

@@ -3,8 +3,6 @@
 A NodePool with another strategy gets neither.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Choose the parts of an answer that fit on one screen, by their importance."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 

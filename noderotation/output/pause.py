@@ -1,7 +1,5 @@
 """Format the result of ``noderotation pause``."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Describe the Pods that a drain harms, grouped by the kind of harm."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, tzinfo
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Format the opening of ``noderotation status``: what is down, what stops rotations, and the next step."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import Final

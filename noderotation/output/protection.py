@@ -1,7 +1,5 @@
 """Format which NodePools are not protected, for ``status``, ``plan``, ``check`` and ``suggest``."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Final

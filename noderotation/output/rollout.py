@@ -1,7 +1,5 @@
 """Format a rotation request: which nodes it selects, when they will be gone, and which of them are late."""
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

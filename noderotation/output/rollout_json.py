@@ -1,7 +1,5 @@
 """Format a rotation request and its progress for scripts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Group the requested nodes that are late or blocked by their cause, and describe each group."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from datetime import tzinfo

@@ -1,7 +1,5 @@
 """Format the output of ``noderotation status`` for a terminal."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime

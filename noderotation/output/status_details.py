@@ -1,7 +1,5 @@
 """Build the sentences about one NodePool that ``noderotation status`` prints below its table."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Format the table of ``noderotation status``, which has one row for each NodePool."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Final

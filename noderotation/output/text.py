@@ -3,8 +3,6 @@
 Tables are plain columns without borders, so that grep works on them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby, islice
 from typing import Final

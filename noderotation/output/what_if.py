@@ -1,7 +1,5 @@
 """Sum up a what-if for every output format: what the forecast cannot tell, or else before and after."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Build the phrases about a rotation forecast that both the terminal output and the HTML page display."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

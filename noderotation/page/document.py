@@ -4,8 +4,6 @@ Jinja escapes all text that comes from the cluster, and the page's Content-Secur
 page's own script to run.
 """
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Sequence
 from hashlib import sha256

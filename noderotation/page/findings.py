@@ -1,7 +1,5 @@
 """Group the problems of all NodePools by their cause, so that the page explains each cause only once."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

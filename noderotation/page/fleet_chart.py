@@ -3,8 +3,6 @@
 An x coordinate is a percentage of the width, so that symbols keep their shape on every screen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime, tzinfo
 from math import sqrt

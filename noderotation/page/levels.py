@@ -1,7 +1,5 @@
 """The levels by which the page orders NodePools and findings. Each level is also a CSS class."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from noderotation.output.words import EXPIRED, FALLBACK

@@ -1,7 +1,5 @@
 """Summarize a forecast for the first screen of the page: the verdict, the NodePools and the next windows."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass

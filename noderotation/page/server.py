@@ -4,8 +4,6 @@ The server returns the page that was most recently published to it. An HTTP requ
 the Kubernetes API server.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Iterator
@@ -13,10 +11,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 from socket import create_server
-from typing import Final
+from typing import Final, override
 
 from flask import Flask, Response, jsonify, request
-from typing_extensions import override
 from werkzeug.serving import WSGIRequestHandler, make_server
 
 HOST: Final = "127.0.0.1"

@@ -3,8 +3,6 @@
 An x coordinate is the number of minutes since the start of the forecast.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo

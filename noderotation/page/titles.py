@@ -1,7 +1,5 @@
 """The short headings under which the page lists findings."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks.rotation.model.codes import Code, ObjectCode

@@ -5,8 +5,6 @@ are those that :mod:`hooks.wiring` makes for production; only the server around 
 (:mod:`.wsgiserver`).
 """
 
-from __future__ import annotations
-
 import secrets
 import tempfile
 import time
@@ -14,9 +12,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
-from typing import Self
-
-from typing_extensions import override
+from typing import Self, override
 
 from hooks import names
 from hooks.app.routes import WsgiApp

@@ -3,8 +3,6 @@
 Owns the translation of the store's log; nothing can be missing from it.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from noderotation.simulator.verdict.history import Change

@@ -4,17 +4,13 @@ Owns its sockets. An answer leaves only when all is done that belongs to it, so 
 clock stands still while it waits never goes on beside a thread that still writes.
 """
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterable
 from contextlib import suppress
 from socketserver import ThreadingMixIn
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, override
 from wsgiref.simple_server import WSGIRequestHandler, WSGIServer, make_server
-
-from typing_extensions import override
 
 from hooks.app.routes import WsgiApp
 

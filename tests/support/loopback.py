@@ -1,7 +1,5 @@
 """An HTTP server on loopback that records its requests: a receiver, a scrape target or a faulty proxy."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import threading
@@ -10,9 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Self
-
-from typing_extensions import override
+from typing import Self, override
 
 
 @dataclass(frozen=True)

@@ -5,8 +5,6 @@ the text isn't there exactly once, so that a change of the software can't turn a
 original.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import shutil
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Fails a test with everything that it has found to be wrong."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

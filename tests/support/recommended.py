@@ -1,7 +1,5 @@
 """The recommended set-up, in the form in which a user writes it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from noderotation.forecast.recommended import RECOMMENDED_POLICY

@@ -5,8 +5,6 @@ prefix, ``-`` before a removed one, ``label`` before a label), ``delete old`` a 
 ``event RotationFailed NodeClaim`` an Event.
 """
 
-from __future__ import annotations
-
 from hooks import names
 from tests.support.api.live import CLAIM, NODE, Json
 

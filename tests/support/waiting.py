@@ -1,7 +1,5 @@
 """Waiting for what can only be asked for, again and again."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -5,8 +5,6 @@ possible, a correction from :mod:`.suggestions`. Hook requests are machine-gener
 :mod:`hooks.protocol.validation` handles their errors instead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from types import MappingProxyType

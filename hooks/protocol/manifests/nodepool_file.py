@@ -5,8 +5,6 @@ detects invalid values, such as a label that is not a string. It also reports fi
 wrong path. :mod:`hooks.protocol.karpenter` then parses the result and applies the defaults.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass

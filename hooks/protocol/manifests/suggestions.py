@@ -5,8 +5,6 @@ string if it has no suggestion. :func:`as_sentence` turns a hint into a sentence
 only shown to the user and are never applied.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable
@@ -225,7 +223,7 @@ def end_hint(value: object) -> str:
     """Suggest a timestamp for the end of a period. A bare date is taken as the period's last day."""
     try:
         following = date.fromisoformat(_normalize(value)) + timedelta(days=1)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return timestamp_hint(value)
     return f"to include that whole day, write {following}T00:00:00Z"
 

@@ -3,16 +3,14 @@
 The caller supplies the fields that are valid for the kind of object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
-from typing import TypeAlias, get_args
+from typing import get_args
 
 from pydantic import BaseModel
 
 from hooks.protocol.manifests import suggestions
 
-Fields: TypeAlias = Mapping[str, frozenset[str]]
+type Fields = Mapping[str, frozenset[str]]
 """The valid field names at each path of an object.
 
 A path such as ``spec.maintenanceWindows`` has no list indexes. The empty path is the top level.

@@ -4,8 +4,6 @@ Every NodePool sync does this cleanup. Leftover annotations and labels are remov
 that is still annotated as being rotated is marked as failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from hooks.rotation.model.decision import LogLine, Upkeep

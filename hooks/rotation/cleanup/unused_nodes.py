@@ -3,8 +3,6 @@
 A node is deleted only if no workload runs on it. When in doubt, the node is kept.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -4,8 +4,6 @@ The API server accepts many schedules that Karpenter cannot parse, and a manifes
 validated at all. An invalid budget therefore raises no error here.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterable, Iterator

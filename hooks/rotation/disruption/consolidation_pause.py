@@ -4,8 +4,6 @@ A successor is half empty during a move. Without the pause, Karpenter can fill i
 node, and those Pods have no way back.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Parse the cron schedule of a NodePool disruption budget by Karpenter's rules. All times are in UTC."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, date, datetime, time
 from types import MappingProxyType

@@ -1,7 +1,5 @@
 """Defines what is reported about a NodePool that is not protected."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ server removes a block early only for ``manageBudgets: false``. A typo or a dele
 nodes to Karpenter at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta

@@ -3,8 +3,6 @@
 The commands, the RotationPolicy's status and the alert all use :func:`protection_gaps`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Says when a drift block that nobody renews will end, and how to end it now."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime

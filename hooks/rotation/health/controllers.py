@@ -1,7 +1,5 @@
 """Finds the controller of a Pod, and counts how many of that controller's Pods are Ready."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

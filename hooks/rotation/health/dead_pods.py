@@ -1,7 +1,5 @@
 """Finds the Pods of a node that have failed for ``recoveryTimeout``, and might work on another node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -4,8 +4,6 @@ The cordon makes a descheduler evict Pods, and some operators move theirs. Those
 because of the rotation, so they count as moved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Reads from the NodeClaims' drift whether a user has changed the image or the template."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Final

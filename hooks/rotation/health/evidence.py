@@ -1,7 +1,5 @@
 """Finds the new nodes of a rotation, and the moved Pods that are witnesses against them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

@@ -9,8 +9,6 @@ Within a namespace, Pods form a group if:
 - they repel each other by required anti-affinity.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final

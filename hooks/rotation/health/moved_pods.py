@@ -4,8 +4,6 @@ The examination reads one list of Pods for each watched Node. It reads more only
 cost grows neither with the NodePool nor with the number of workloads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

@@ -5,8 +5,6 @@ does a workload that has a fault of its own, was degraded before the node existe
 too.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.rotation.health.controllers import read_health, runs_rotations, workload_of

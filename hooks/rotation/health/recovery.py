@@ -1,7 +1,5 @@
 """Decides whether the workloads that a rotation moved have recovered, and quotes the cause if not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -6,8 +6,6 @@ read from the cluster each time, and is not stored. A Drifted node proves nothin
 a new node in what no hash covers, such as its security groups, subnets or Kubernetes version.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime, timedelta

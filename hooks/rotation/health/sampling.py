@@ -1,12 +1,7 @@
 """Chooses the few of many objects that one sync reads, so that its cost does not grow with the NodePool."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TypeVar
-
-Item = TypeVar("Item")
 
 
 def turn_at(now: datetime, period: timedelta) -> int:
@@ -14,7 +9,7 @@ def turn_at(now: datetime, period: timedelta) -> int:
     return int(now.timestamp() // period.total_seconds())
 
 
-def share_of(items: Sequence[Item], most: int, turn: int) -> list[Item]:
+def share_of[Item](items: Sequence[Item], most: int, turn: int) -> list[Item]:
     """Return up to ``most`` of the items. Consecutive turns cover all of them."""
     shares = max(-(-len(items) // most), 1)
     return list(items[turn % shares :: shares])

@@ -5,8 +5,6 @@ the leader is Ready would then always seem to have failed recently. A rotation t
 its NodePool when it starts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Compares a failed Pod with the other Pods of its workload, which can show that its node is not at fault."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime
 from typing import Final

@@ -3,8 +3,6 @@
 The move, the verification, the proof of a revision and the end of a halt all use this definition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 

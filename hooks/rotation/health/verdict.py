@@ -22,8 +22,6 @@ A predecessor's start of over three hours is ignored. So is one of over twice ``
 takes the workload's only Pod down. The time that its init containers ran always counts, up to three hours.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from datetime import datetime, timedelta

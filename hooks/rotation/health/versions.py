@@ -3,8 +3,6 @@
 A Pod of another version may fail because of its own change, so its failure says nothing about its node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 from hashlib import sha256

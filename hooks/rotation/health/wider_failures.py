@@ -5,8 +5,6 @@ they were not the first to fail, they could also be the clients of a Pod on a ba
 the halt by an hour, and such a halt ends when the workloads recover.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta

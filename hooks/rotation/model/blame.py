@@ -3,8 +3,6 @@
 Verifications, the watch and returns all supply their failures as witnesses to the same rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 

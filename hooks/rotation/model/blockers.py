@@ -1,7 +1,5 @@
 """Defines the results of the start checks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import datetime
 

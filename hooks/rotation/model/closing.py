@@ -1,7 +1,5 @@
 """Defines why a Node is closed to new Pods, and what noderotation knows when it decides that."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum

@@ -4,13 +4,11 @@ Users filter findings by code, so the codes must never change. :mod:`hooks.rotat
 decides which checks run in which situation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
-Severity: TypeAlias = Literal["fatal", "warning"]
+type Severity = Literal["fatal", "warning"]
 
 
 class ObjectCode(StrEnum):

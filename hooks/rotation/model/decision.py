@@ -4,13 +4,11 @@
 the API server, respond to Metacontroller, and emit log lines and Events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import StrEnum
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.codes import Finding
@@ -83,10 +81,10 @@ ADVANCING_STEPS: Final = frozenset(
 )
 """The steps that take a started rotation closer to the deletion of its node. A return is not among them."""
 
-SkipCounts: TypeAlias = tuple[tuple[str, int], ...]
+type SkipCounts = tuple[tuple[str, int], ...]
 """Pairs of a reason for skipping NodeClaims and the number of NodeClaims skipped, sorted by reason."""
-LogValue: TypeAlias = str | int | Mapping[str, int]
-Manifest: TypeAlias = Mapping[str, Any]
+type LogValue = str | int | Mapping[str, int]
+type Manifest = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

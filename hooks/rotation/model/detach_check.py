@@ -4,8 +4,6 @@ The value is ``passed``, or has one line for each Deployment whose Pods cannot b
 ``shop/web: ResourceQuota small has too little of pods left for an extra Pod``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

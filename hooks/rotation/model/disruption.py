@@ -1,7 +1,5 @@
 """Defines a NodePool's ``spec.disruption``, and the record of which disruption budgets are noderotation's."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from enum import StrEnum

@@ -5,8 +5,6 @@ flags may also use days. Timestamps must be strict RFC 3339. The caller decides 
 means.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
@@ -50,7 +48,7 @@ NEVER: Final = datetime.max.replace(tzinfo=UTC)
 _COMPONENT: Final = re.compile(r"(?!\Z)([0-9]*)(?:\.([0-9]*))?([^0-9.]*)")
 _ZERO_COMPONENTS: Final = re.compile(r"(?<=[hm])0[ms]")
 _RFC3339: Final = re.compile(
-    r"([0-9]{4}-[0-9]{2}-[0-9]{2})[Tt]([0-9]{2}:[0-9]{2}:[0-9]{2})(?:\.([0-9]+))?"
+    r"([0-9]{4}-[0-9]{2}-[0-9]{2})[Tt]((?:[01][0-9]|2[0-3]):[0-9]{2}:[0-9]{2})(?:\.([0-9]+))?"
     r"([Zz]|[+-](?:[01][0-9]|2[0-3]):[0-5][0-9])",
 )
 
@@ -202,7 +200,7 @@ def _unit_names(units: Mapping[str, int]) -> list[str]:
 
 @lru_cache(maxsize=16_384)
 def _parse_stamp(text: str) -> datetime | Malformed:
-    # An empty string and a timestamp without a time zone are both invalid.
+    # Python would accept a timestamp without a time zone, and the hour 24. Go accepts neither.
     match = _RFC3339.fullmatch(text)
     if match is None:
         return Malformed(text)

@@ -1,7 +1,5 @@
 """The rules by which Karpenter and the Eviction API refuse to evict a Pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 from typing import Final

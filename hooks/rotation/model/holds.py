@@ -1,11 +1,9 @@
 """Defines the queries of ``safety.holdWhile``, and the record of a query that holds a NodePool."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 MAX_HOLD_QUERIES: Final = 10
 
@@ -26,7 +24,7 @@ class QueryResult(NamedTuple):
     """Whether Prometheus has not answered at all, so that the error says nothing about the query."""
 
 
-RunQueries: TypeAlias = Callable[[Sequence[HoldQuery]], Sequence[QueryResult]]
+type RunQueries = Callable[[Sequence[HoldQuery]], Sequence[QueryResult]]
 """Returns one result for each query. It raises ReadTimeoutError if the sync has no time left for them."""
 
 

@@ -1,7 +1,5 @@
 """Defines the values that the pre-pull uses: its settings, a Pod's images and the progress of a pull."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum

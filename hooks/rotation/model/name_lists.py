@@ -1,7 +1,5 @@
 """Shortens the lists of names in messages."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

@@ -3,8 +3,6 @@
 No field has a default. When a field is added, the type checker therefore reports :func:`observe`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime

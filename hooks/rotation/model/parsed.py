@@ -3,11 +3,8 @@
 A missing annotation becomes None, and an invalid one becomes :class:`Malformed`. Neither is the same as zero.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TypeAlias
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,7 +14,7 @@ class Malformed:
     text: str
 
 
-ParsedTime: TypeAlias = datetime | Malformed | None
+type ParsedTime = datetime | Malformed | None
 """A parsed timestamp: a UTC datetime, :class:`Malformed` if it is invalid, or None if it is missing."""
-ParsedDuration: TypeAlias = timedelta | Malformed | None
+type ParsedDuration = timedelta | Malformed | None
 """A parsed duration: a timedelta, :class:`Malformed` if invalid, or None if missing or ``Never``."""

@@ -1,7 +1,5 @@
 """Defines the parts of a Pod, its controller and its PodDisruptionBudget that the rotation logic reads."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Defines a RotationPolicy as the rotation logic reads it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from enum import StrEnum

@@ -3,8 +3,6 @@
 :mod:`hooks.rotation.reports.present` derives it from the cluster. Nothing of it is stored.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -4,18 +4,16 @@ The rules are those of ``resource.Quantity`` in Kubernetes' API machinery (``pkg
 caller decides what a quantity measures.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from fractions import Fraction
 from functools import lru_cache
 from math import ceil
-from typing import Final, TypeAlias
+from typing import Final
 
-Quantity: TypeAlias = Fraction
+type Quantity = Fraction
 """An exact amount of a resource in its base unit, such as cores, bytes or a number of devices."""
-Resources: TypeAlias = Mapping[str, Quantity]
+type Resources = Mapping[str, Quantity]
 """A mapping from a resource name, such as ``cpu``, to a quantity."""
 
 

@@ -3,12 +3,10 @@
 :mod:`hooks.cluster.reader` implements the interface for a real cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Final, ParamSpec, Protocol, TypeVar
+from typing import Final, Protocol
 
 from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
@@ -25,10 +23,6 @@ from hooks.rotation.model.pods import (
 )
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.services import Service
-
-Asked = ParamSpec("Asked")
-Answer = TypeVar("Answer")
-
 
 LIST_LIMIT: Final = 500
 """The size at which a list of Pods is abandoned, to limit memory use."""
@@ -215,7 +209,7 @@ class CachingReader:
         return self._detach_denials[key]
 
 
-def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
+def _cached[**Asked, Answer](read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
     """Return a wrapper around ``read`` that caches the result for each set of arguments."""
     # `functools.cache` is too slow to set up. Creating its wrappers would take a sixth of the run time of a
     # small NodePool sync.

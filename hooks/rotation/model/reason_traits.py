@@ -1,7 +1,5 @@
 """Defines the columns of the table of reasons, which is in :mod:`hooks.rotation.model.reasons`."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, dataclass
 from enum import Enum, Flag, auto
 from typing import Literal, NamedTuple

@@ -4,8 +4,6 @@ The log, the Events, the metrics, the commands and ``docs/reference/reasons.md``
 Run ``make reasons`` after a change. Users depend on the names, so a test verifies that they do not change.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Final, Self
 

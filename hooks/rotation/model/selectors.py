@@ -1,7 +1,5 @@
 """Defines label selectors, and matches them against labels by the rules of Kubernetes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Defines the parts of a Service that decide whether a node can leave its load balancers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from hooks.rotation.model.selectors import Selector

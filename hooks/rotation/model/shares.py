@@ -5,8 +5,6 @@ the whole workload. With the further entry ``HASH:2/40``, it reserves only 2 of 
 nodes in rotation. A release that does not know such entries therefore errs on the safe side.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 Each is stored as JSON in an annotation of the NodePool.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final

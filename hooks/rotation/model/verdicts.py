@@ -3,8 +3,6 @@
 The values of :class:`Sign` and :class:`Cause` are stored in the records of moves.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum

@@ -5,12 +5,10 @@ preconditions, and :mod:`hooks.cluster.apply` sends the writes. If a preconditio
 further writes, unless the write was a :class:`DeleteUnusedClaim`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from hooks import names
 from hooks.rotation.model.closing import Closing
@@ -313,7 +311,7 @@ class EvictDeadPod:
 
 # An EmitEvent in `Decision.writes` is sent in order with the other writes. An EmitEvent in
 # `Decision.events` is sent after all writes.
-Write: TypeAlias = (
+type Write = (
     PatchClaim
     | ProtectNode
     | UnprotectNode

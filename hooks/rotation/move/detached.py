@@ -4,8 +4,6 @@ A move detaches one Pod of a Deployment, and keeps it until the move is complete
 the PodDisruptionBudget release the Deployment's other Pods on the node, one after the other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from hooks.rotation.model.moves import MoveState

@@ -5,8 +5,6 @@ A workload counts as fixed if it is deleted, or has started a Pod that stays hea
 the revision, that node must have the same revision.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ A Pod cannot be put on a node directly. Its eviction only makes the scheduler ch
 which it would probably fail again are closed until the new Pod has been scheduled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import Final

@@ -14,8 +14,6 @@ The workload's other Pods then wait until that Pod is healthy. If none of them i
 is deleted in the meantime.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

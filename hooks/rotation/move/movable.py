@@ -6,8 +6,6 @@ An unready Pod is evicted only if it keeps the other Pods of its workload from m
 ``do-not-disrupt`` and ``move-in-window`` in a repair or under ``rotate --now``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final

@@ -4,8 +4,6 @@ The graceful drain starts a second Pod first. If a lock or a quota keeps that Po
 node could never be rotated. The move then undoes the restart, and evicts the Pod as if it had no such help.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ The next such Pod follows when its containers run. Critical Pods follow the othe
 go back is the last.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Lists the workloads that a move takes off a node, in the order in which they are suited to go first."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

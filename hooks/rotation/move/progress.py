@@ -4,8 +4,6 @@ The Pods are counted here, because neither an accepted eviction nor a controller
 previous replacement is Ready.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -202,7 +200,7 @@ def read_progress(
             judge_replacement(p, move, each.record, timeout, now, working_nodes) for p in pods
         ]
         workloads[index] = replace(each, replacements=verdicts)
-    if all(map(_is_same_wait, move.workloads, (each.record for each in workloads))):
+    if all(map(_is_same_wait, move.workloads, (each.record for each in workloads), strict=True)):
         return workloads
     # Workloads can share a PodDisruptionBudget, so a refusal counts only while the whole move stands still.
     return [_with_refusal_from(now, each) for each in workloads]

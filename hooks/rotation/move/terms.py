@@ -1,7 +1,5 @@
 """Applies the verdict to the Pods of a move, with what the move's record knows about their workload."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

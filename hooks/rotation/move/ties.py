@@ -3,8 +3,6 @@
 The replacement of one such Pod could run only beside the others, on the cordoned old node.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Describes what a move is waiting for, and why a workload's Pods could not be moved."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from contextlib import suppress
 from datetime import datetime

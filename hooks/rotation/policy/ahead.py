@@ -12,8 +12,6 @@ Once the first nodes have been rotated, the others just fit, and step 1 would en
 is gained. The NodePool's ``ahead-until`` annotation therefore records which nodes were at risk.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

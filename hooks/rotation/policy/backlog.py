@@ -1,13 +1,10 @@
 """Describes the rotations that a NodePool has ahead of it, as input for :mod:`.capacity`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from functools import cache, partial
+from functools import cache, cached_property, partial
 
-from hooks.lazy import lazy
 from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, ZERO, add_clamped
 from hooks.rotation.model.lane import Lane, working_lanes
 from hooks.rotation.model.nodepool import Pool
@@ -49,30 +46,30 @@ class Backlog:
         default_factory=dict, init=False, repr=False, compare=False
     )
 
-    @lazy
+    @cached_property
     def at_stake(self) -> list[Demand]:
         """The entries of ``demands`` that expire within the next 54 weeks."""
         horizon = add_clamped(self.now, HORIZON)
         return [each for each in self.demands if self.now < each.expiry < horizon]
 
-    @lazy
+    @cached_property
     def time(self) -> OpenTime:
         """The open periods from the first free lane up to the first window after the last deadline."""
         last = add_clamped(max((each.expiry for each in self.at_stake), default=self.now), 8 * DAY)
         return OpenTime(self.timetable.calendar.between(min(self.lanes).at, last))
 
-    @lazy
+    @cached_property
     def turns(self) -> dict[str, datetime]:
         """When each rotation starts if none starts early. A NodeClaim that expires first is left out."""
         ahead = self.timetable.policy.rotate_ahead
         return earliest_starts(self.time, self.lanes, self.demands, too_late_last=ahead)
 
-    @lazy
+    @cached_property
     def missed(self) -> list[Demand]:
         """The entries of ``at_stake`` that expire without a rotation if none starts early."""
         return [each for each in self.at_stake if each.name not in self.turns]
 
-    @lazy
+    @cached_property
     def contested(self) -> list[str]:
         """The NodeClaims whose Pods matter to today's plan, most urgent first.
 
@@ -89,12 +86,12 @@ class Backlog:
                 at = add_clamped(turn, longest + each.lane_time)
         return [each.name for each in self.at_stake[:count]]
 
-    @lazy
+    @cached_property
     def last_starts(self) -> dict[str, datetime | None]:
         """The last open moment at which each entry of ``at_stake`` can start in time, if there is one."""
         return {each.name: self.time.last_open(each.latest) for each in self.at_stake}
 
-    @lazy
+    @cached_property
     def useful_from(self) -> dict[str, datetime]:
         """The time from which a rotation would save each node. Nodes that cannot be saved are left out."""
         calendar = self.timetable.calendar
@@ -125,7 +122,7 @@ class Backlog:
                 times[each.name] = at
         return times
 
-    @lazy
+    @cached_property
     def rescued(self) -> set[str]:
         """The names of as many nodes that would expire as early rotations can save."""
         count = self.count_saved(self.useful_from) if self.missed else 0

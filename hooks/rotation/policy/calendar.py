@@ -1,14 +1,10 @@
 """A policy's real calendar: its maintenance windows, minus its exclusions."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
-from typing import Final, TypeAlias
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, ZERO, add_clamped
 from hooks.rotation.model.policy import Exclusion, Policy
@@ -25,7 +21,7 @@ from hooks.rotation.policy.windows import (
     window_figures,
 )
 
-Exclusions: TypeAlias = tuple[Exclusion, ...]
+type Exclusions = tuple[Exclusion, ...]
 
 MIN_OPEN_TIME: Final = timedelta(minutes=1)
 """How long a maintenance window must allow rotations in order to count as usable."""

@@ -4,8 +4,6 @@
 schedules backwards from the deadlines, and says how long each node can wait.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections import deque
 from collections.abc import Mapping, Sequence

@@ -5,8 +5,6 @@ therefore folds a year of windows into one UTC week, and pauses consolidation in
 which a rotation can run in any season. Minute 0 of the week is Monday 00:00 UTC.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -3,10 +3,7 @@
 A NodeClaim is due when the timetable says so, when it drifts, or when a user requests its rotation.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import TypeAlias
 
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import Mode
@@ -18,7 +15,7 @@ from hooks.rotation.policy.schedule import deadline, deregistration_time, max_pr
 from hooks.rotation.policy.timetable import Timetable, last_start
 from hooks.rotation.policy.windows import next_opening, open_occurrence, window_figures
 
-OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
+type OrderKey = tuple[bool, datetime, datetime, str]
 
 
 def is_due(timetable: Timetable, claim: Claim, now: datetime) -> bool:

@@ -4,8 +4,6 @@ The age at which nodes are rotated ignores exclusions. If they counted, a single
 negative for the whole year.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from itertools import accumulate
@@ -123,7 +121,7 @@ def _longer_life(
     after = accumulate(
         before, lambda at, _: calendar.next_usable(at), initial=calendar.next_usable(span.end)
     )
-    hours = (max(map(sub, after, before)) + schedule.max_rotation_time) // _HOUR + 2
+    hours = (max(map(sub, after, before, strict=False)) + schedule.max_rotation_time) // _HOUR + 2
     text = f"To outlive it, nodes need an expireAfter of {hours}h"
     if (
         timetable.pool.auto_mode

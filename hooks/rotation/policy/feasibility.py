@@ -6,8 +6,6 @@ checks that depend on the number of nodes. Each message gives the values involve
 change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final

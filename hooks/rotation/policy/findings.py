@@ -4,8 +4,6 @@ A problem is called a finding. It has a severity, a code, and a message that say
 fatal finding prevents new rotations from starting. No finding stops a rotation that is in progress.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime

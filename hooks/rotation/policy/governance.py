@@ -4,8 +4,6 @@ The policy with the most specific matching ``nodePoolSelector`` wins. If several
 none applies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum

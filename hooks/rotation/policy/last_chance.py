@@ -5,8 +5,6 @@ deadline. After its drift deadline, a skipped node treats every window as its la
 deadline never has a last chance.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 The cost of the plan must not grow with the NodePool, so a large NodePool is sampled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from math import ceil
 from typing import Final

@@ -1,7 +1,5 @@
 """Checks that nodes can keep ``maxAge``, and that a node which does not has time left before it expires."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final

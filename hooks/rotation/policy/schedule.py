@@ -5,8 +5,6 @@ window. docs/guides/sizing.md explains the formulas, and :mod:`hooks.rotation.po
 results.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

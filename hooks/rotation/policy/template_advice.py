@@ -1,7 +1,5 @@
 """Warns that advice to change a NodePool's template has a side effect: every existing node drifts."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -6,8 +6,6 @@ never change the age at which nodes are rotated. :mod:`hooks.rotation.policy.fea
 that concern a single node.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

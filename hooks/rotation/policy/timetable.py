@@ -3,14 +3,12 @@
 Every rule about the time of a rotation reads this timetable. docs/guides/sizing.md explains it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import cached_property
 
-from hooks.lazy import lazy
 from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, add_clamped
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
@@ -55,7 +53,7 @@ class Timetable:
         self._due: dict[object, tuple[datetime, datetime, datetime]] = {}
         self._due_for_max_age: dict[object, datetime] = {}
 
-    @lazy
+    @cached_property
     def calendar(self) -> Calendar:
         """The policy's usable maintenance windows."""
         return calendar_of(self.policy, self._today, self.schedule.stretch)
@@ -87,7 +85,7 @@ class Timetable:
         retry = self.next_attempt(claim).until
         return self.calendar.first_open(max(now, self.due_at(claim, now), retry))
 
-    @lazy
+    @cached_property
     def nodepool_waits(self) -> list[Wait]:
         """The waits that concern all nodes, before :meth:`next_attempt` cuts them short for one node."""
         if not self.policy.move_first or not self.pool.returns.moves:
@@ -198,7 +196,7 @@ class Timetable:
         gains = self._gains_from(claim, last, self.planned_life)
         return max(self.calendar.few_left_from(last, 1), gains)
 
-    @lazy
+    @cached_property
     def planned_life(self) -> timedelta | None:
         """The age that a new node should not exceed: ``maxAge`` or ``expireAfter``, whichever is less."""
         expire_after = self.schedule.expire_after

@@ -5,8 +5,6 @@ The warnings themselves block nothing, because the settings may be intentional.
 rotation starts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -11,14 +11,12 @@ that is running out of time. :mod:`hooks.rotation.trust.returns` ends a wait who
 - The drift deadline ends a wait unless the revision is at fault, and the count of returns begins again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum, auto
 from itertools import pairwise
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks.rotation.model.blame import blame, returns_against_the_revision, witnesses_of
 from hooks.rotation.model.durations import ALWAYS, add_clamped
@@ -29,7 +27,7 @@ from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.policy.schedule import backoff, failure_pause
 
-WindowOver: TypeAlias = Callable[[datetime], datetime]
+type WindowOver = Callable[[datetime], datetime]
 """Returns the end of the window that is open at a time, or that time if none is open."""
 
 _MIN_RETRY_PAUSE: Final = timedelta(seconds=10)

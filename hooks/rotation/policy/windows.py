@@ -6,8 +6,6 @@ An "occurrence" is one uninterrupted period in which a window is open. The resul
 :mod:`hooks.rotation.policy.schedule` derives the timing of rotations from the windows.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -15,13 +13,13 @@ from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
 from itertools import pairwise
 from operator import sub
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks.rotation.model.durations import NEVER, SECOND, ZERO, add_clamped
 from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.zones import load_zone, to_utc_earliest, to_utc_latest
 
-Windows: TypeAlias = tuple[Window, ...]
+type Windows = tuple[Window, ...]
 
 WEEKDAY_NAMES: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 """The weekday names used in a RotationPolicy, indexed by weekday number (Monday is 0)."""
@@ -160,7 +158,7 @@ def window_figures(windows: Windows, now: datetime) -> WindowFigures:
 def longest_wait(windows: Windows, day: int, count: int) -> timedelta | None:
     """Return the longest time in which ``count`` windows open, or None if fewer open in 54 weeks."""
     starts = _cached_figures(windows, day).openings
-    return max(map(sub, starts[max(count, 0) :], starts), default=None)
+    return max(map(sub, starts[max(count, 0) :], starts, strict=False), default=None)
 
 
 @lru_cache(maxsize=256)
@@ -177,7 +175,7 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
     openings = tuple(each.start for each in split_long_occurrences(upcoming))
     return WindowFigures(
         openings=openings,
-        period=max(map(sub, openings[1:], openings), default=HORIZON),
+        period=max(map(sub, openings[1:], openings, strict=False), default=HORIZON),
         shortest=min((occurrence.end - occurrence.start for occurrence in upcoming), default=DAY),
         gap=min((b.start - a.end for a, b in pairwise(upcoming)), default=HORIZON),
     )

@@ -4,8 +4,6 @@ Zone data comes only from the ``tzdata`` package. That way, a container image wi
 zone database cannot change when a maintenance window opens.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import datetime, timedelta
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Builds the Events that report that a Node was closed to new Pods, or is reopened."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 

@@ -7,8 +7,6 @@ Event with the same name, which is why an outcome is reported and counted in the
 Warnings about a NodePool's configuration belong in :mod:`hooks.rotation.reports.pool_warnings`.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

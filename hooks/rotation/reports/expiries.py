@@ -3,8 +3,6 @@
 Such a node has missed its last window too, but is gone before that window closes.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

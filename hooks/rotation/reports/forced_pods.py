@@ -5,8 +5,6 @@ with the node's ``terminationGracePeriod``. Such a Pod can be gone within a seco
 node just before that time.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple

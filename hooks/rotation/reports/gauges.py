@@ -4,8 +4,6 @@ Every sync computes the values again from the hook request, and reads only workl
 :mod:`hooks.telemetry` defines the metrics' names and help texts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

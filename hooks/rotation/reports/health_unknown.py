@@ -4,8 +4,6 @@ The commands and the RotationPolicy's status work out every other reason from th
 cannot see an error that only the hook server gets, such as a missing permission.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Final
 

@@ -4,8 +4,6 @@ The descriptions come from the start checks of a NodePool. A sync stops at the f
 RotationPolicy status and the ``check`` and ``rotate`` commands show every current obstacle.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime

@@ -4,8 +4,6 @@ The alerts page once for all workloads of an incident. Any other failure has a p
 team's lasting problem cannot hide a bad image.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta

@@ -4,8 +4,6 @@ Each invalid value is logged once and gets one MalformedState Event. This module
 that uses an annotation decides how to handle an invalid value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

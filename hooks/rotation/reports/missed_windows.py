@@ -4,8 +4,6 @@ The start checks give the reason, as of the window's last second. The report the
 and a hook server that has just started can make it too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Builds the Events and messages of the MoveFirst strategy."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -3,8 +3,6 @@
 Each warning is emitted once, and again after the RotationPolicy's spec changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Builds the messages and Events that report how a pre-pull has ended."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

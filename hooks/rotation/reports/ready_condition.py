@@ -5,8 +5,6 @@ reason is Invalid or Conflict, and the message says what to change. :mod:`hooks.
 computes the rest of the status.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime

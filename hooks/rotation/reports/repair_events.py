@@ -1,7 +1,5 @@
 """Builds the Events that say why a repair evicts a Pod or replaces a node."""
 
-from __future__ import annotations
-
 from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.health.recovery import quote_pod

@@ -4,8 +4,6 @@ The user makes a request by setting the NodePool's ``due-before`` annotation to 
 ``renewed-before`` annotation records that the completion has been reported.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

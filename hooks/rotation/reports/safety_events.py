@@ -1,7 +1,5 @@
 """Builds the Events of workload safety: harmful drains, failed verifications, halts and drift loops."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime

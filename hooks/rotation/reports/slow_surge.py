@@ -4,8 +4,6 @@ The cause is logged at once. A Warning Event is emitted only if the cause is unu
 lasted longer than expected.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime

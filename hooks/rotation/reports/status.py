@@ -4,8 +4,6 @@ The status depends only on RotationPolicies and NodePools, so Metacontroller doe
 NodeClaim on each change. No rotation decision depends on the status.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

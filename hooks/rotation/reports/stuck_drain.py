@@ -5,11 +5,9 @@ gets no response does not fail the sync. :mod:`hooks.rotation.checks.may_move.dr
 Pods are blocking.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime
-from typing import Final, TypeVar
+from typing import Final
 
 from hooks.rotation.checks.may_move.budgets import read_budgets
 from hooks.rotation.checks.may_move.drain_blockers import (
@@ -31,8 +29,6 @@ from hooks.rotation.model.reader import Reader, ReadError, budgets_of
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import attempt_event, drain_stuck_event
-
-T = TypeVar("T")
 
 _PROGRESS_UNKNOWN: Final = "unknown, because the API request for the NodeClaim failed"
 
@@ -122,7 +118,7 @@ def _why_not_replaced(reader: Reader, pods: Sequence[Pod]) -> str:
     return next(filter(None, causes), "")
 
 
-def _read_or_none(read: Callable[[], T]) -> T | None:
+def _read_or_none[T](read: Callable[[], T]) -> T | None:
     try:
         return read()
     except ReadError:

@@ -3,8 +3,6 @@
 Each is present, with the status True, only while one of the policy's NodePools has that trouble.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime

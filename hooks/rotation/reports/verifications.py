@@ -3,8 +3,6 @@
 The functions read only the NodePool's annotations, so every replica computes the same result.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.rotation.model.durations import add_clamped

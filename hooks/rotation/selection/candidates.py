@@ -1,11 +1,9 @@
 """The queue of NodeClaims that are due for rotation, computed from the sync request without API calls."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import datetime
 from functools import partial
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_start.start import claim_blocker
@@ -21,7 +19,7 @@ from hooks.rotation.policy.timetable import last_start
 from hooks.rotation.policy.waits import backoff_end
 from hooks.rotation.selection.early_rotations import priority_of
 
-QueueKey: TypeAlias = tuple[Priority, datetime, datetime, OrderKey]
+type QueueKey = tuple[Priority, datetime, datetime, OrderKey]
 
 
 def is_eligible(situation: Situation, claim: Claim) -> bool:

@@ -4,11 +4,9 @@ A smaller node goes first if only its successor fits into the NodePool's limits.
 Pods would lose the least on a faulty successor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from hooks.rotation.checks.may_start.candidate import Candidate
 from hooks.rotation.checks.may_start.retries import has_failed_before
@@ -20,7 +18,7 @@ from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.selection.search import CapacityBlocker, Ignore, Selection
 
-SearchFunction: TypeAlias = Callable[[Ignore], Selection]
+type SearchFunction = Callable[[Ignore], Selection]
 
 _MAX_TRIED: Final = 6
 _MAX_TRIED_PER_TYPE: Final = 2

@@ -1,12 +1,10 @@
 """Limits how many Nodes one sync reads to close them, and carries the results over to later syncs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
+from functools import cached_property
 from typing import Final
 
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.may_start.closing import check_node
 from hooks.rotation.model.blockers import NodeCheckResult
@@ -40,12 +38,12 @@ class ClosingChecks:
         self.partial = False
         """Whether a Node could not be checked, because this sync had no reads or no time left."""
 
-    @lazy
+    @cached_property
     def reader(self) -> Reader:
         """The reader for all of this work. Its short timeout keeps the rotations of the sync going."""
         return self._reader.briefly()
 
-    @lazy
+    @cached_property
     def _reservations(self) -> Reservations:
         return Reservations(self._situation, self.reader)
 

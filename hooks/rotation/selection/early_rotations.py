@@ -1,7 +1,5 @@
 """Applies the plan for ``rotateAhead`` to the search for the next NodeClaim to rotate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import Final

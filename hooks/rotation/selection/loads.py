@@ -1,10 +1,8 @@
 """Reads which nodes share a workload or will drain slowly, for ``rotateAhead`` and the queue's order."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
+from functools import cached_property
 
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_move.drain_blockers import describe_held_pods
 from hooks.rotation.checks.may_move.released_pods import released_pods
 from hooks.rotation.checks.may_start.candidate import Situation
@@ -24,7 +22,7 @@ class LoadReader:
         self.read: dict[str, NodeCheckResult] = {}
         """The results that this decision has read, for ``Decision.examined``."""
 
-    @lazy
+    @cached_property
     def _brief_reader(self) -> Reader:
         return self._reader.briefly()
 

@@ -4,8 +4,6 @@ The nodes of one workload are rotated one after the other. If the workloads with
 last, most lanes would be idle at the end. So the nodes of those workloads go first.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta

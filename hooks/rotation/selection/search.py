@@ -4,13 +4,10 @@ The search takes the most urgent NodeClaim whose Node and Pods pass the start ch
 NodeClaim is on its last chance.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import TypeAlias
 
 from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.may_start.retries import has_failed_before
@@ -33,11 +30,11 @@ from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_las
 from hooks.rotation.selection.early_rotations import waits_before_it_is_due, with_reserves
 from hooks.rotation.state.workloads import awaited_annotation_for, find_overlapping_reservation
 
-Ignore: TypeAlias = Callable[[Claim], bool]
+type Ignore = Callable[[Claim], bool]
 """A function that returns True for the NodeClaims that a search must not consider."""
-Examined: TypeAlias = tuple[NodeCheckResult, StartBlocker | None]
+type Examined = tuple[NodeCheckResult, StartBlocker | None]
 """What is known about a NodeClaim's Node, and the reason to skip the NodeClaim, if there is one."""
-CapacityBlocker: TypeAlias = Callable[[Claim], StartBlocker | None]
+type CapacityBlocker = Callable[[Claim], StartBlocker | None]
 """A function that runs the capacity checks for a NodeClaim."""
 
 

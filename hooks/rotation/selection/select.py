@@ -4,17 +4,13 @@ One sync may not have time to read every Node from the API server. The hook serv
 a minute why Nodes were skipped, and where in the queue the next sync must continue.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final
+from functools import cached_property
+from typing import Final, override
 
-from typing_extensions import override
-
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.may_start.drift_soak import read_soak_starts
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
@@ -97,7 +93,7 @@ class _CachingSearch(Search):
             results[self._position_key] = NodeCheckResult(resume_at=self._stopped_at)
         return results
 
-    @lazy
+    @cached_property
     def _brief_reader(self) -> Reader:
         return self._reader.briefly()
 

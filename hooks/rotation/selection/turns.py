@@ -1,12 +1,10 @@
 """Estimates when each NodeClaim's rotation will start, from the sync request and without API calls."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from dataclasses import replace
 from datetime import datetime
+from functools import cached_property
 
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_start.node_checks import claim_is_idle, claim_is_ready
 from hooks.rotation.checks.may_start.pool_checks import cooldown_is_over, failure_pause_is_over
@@ -54,7 +52,7 @@ class Turns:
         starts = earliest_starts(self._time, self._lanes, demands, too_late_last=False)
         return [(self._claims[name], at) for name, at in starts.items() if at <= self._until]
 
-    @lazy
+    @cached_property
     def _demands(self) -> list[Demand]:
         claims = self._obs.claims if self._time.periods else ()
         found = [demand for claim in claims if (demand := self._demand(claim)) is not None]
@@ -83,7 +81,7 @@ class Turns:
         demand = Demand(claim.name, NEVER, lane_time, due, own.expiry, drift_due)
         return demand if _first_due(demand) <= self._until else None
 
-    @lazy
+    @cached_property
     def _rotating(self) -> frozenset[str | None]:
         return frozenset(lane.anchor for lane in self._obs.pool.lanes)
 

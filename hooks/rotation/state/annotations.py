@@ -4,12 +4,10 @@ Each function returns a mapping from annotation keys to new values. A value of N
 annotation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.durations import elapsed, format_go_duration, format_timestamp
@@ -22,7 +20,7 @@ from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import reserved_until
 
-Changes: TypeAlias = dict[str, str | None]
+type Changes = dict[str, str | None]
 
 _ATTEMPT_KEYS: Final = keys_of_one_rotation(Claim)
 """The annotations of a NodeClaim that are removed when an attempt ends."""

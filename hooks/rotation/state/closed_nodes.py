@@ -5,8 +5,6 @@ annotation with the time of the closing. One patch sets all three, and one patch
 is closed for Jobs also has ``do-not-disrupt``, because Karpenter consolidates a node that thins out.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks import names

@@ -1,7 +1,5 @@
 """Derives from a NodePool's recorded evictions of dead Pods which Nodes must be closed to new Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from hooks.rotation.model.nodepool import Pool

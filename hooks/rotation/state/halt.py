@@ -1,7 +1,5 @@
 """Decides whether a NodePool is halted, and describes the failed rotation that halted it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import accumulate

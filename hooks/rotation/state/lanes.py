@@ -3,8 +3,6 @@
 The other modules see one lane at a time, so they only have to handle a single rotation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 from datetime import datetime, timedelta

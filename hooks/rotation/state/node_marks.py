@@ -5,8 +5,6 @@ annotation. Later, noderotation undoes only the recorded actions. An administrat
 ``do-not-disrupt`` annotation therefore stays in place.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Counts a NodePool's nodes, for a ``surge.parallelism`` that is a percentage."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

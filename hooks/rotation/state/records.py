@@ -1,7 +1,5 @@
 """Converts the records of workload safety into annotation values, and answers questions about them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from dataclasses import fields, is_dataclass

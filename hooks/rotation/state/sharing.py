@@ -7,8 +7,6 @@ failed by themselves. A failure is evidence against a new image only for the mov
 fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime

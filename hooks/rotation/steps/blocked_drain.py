@@ -4,8 +4,6 @@ Such a rotation keeps its lane's annotations and reserves the workloads that are
 no longer counts against ``parallelism``. Further rotations start in further lanes.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Verifies the Pods that others have taken off the old node during an attempt that ends without a drain."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from hooks.rotation.context import GovernedRotation

@@ -3,8 +3,6 @@
 When an attempt ends, the label is removed together with the cordon. See :mod:`hooks.rotation.steps.protect`.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks import names

@@ -4,8 +4,6 @@ The old NodeClaim is first annotated as ``draining`` and then deleted. This modu
 cancel a planned deletion.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import Final

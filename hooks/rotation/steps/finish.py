@@ -4,8 +4,6 @@ A rotation cannot continue if someone else deletes the old NodeClaim or the Node
 RotationPolicy applies any more. The steps remove the annotations and labels that the rotation set.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks import names

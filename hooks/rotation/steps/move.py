@@ -9,8 +9,6 @@ further Pods there, the node is deleted as soon as the checks pass. Otherwise th
 first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -5,8 +5,6 @@ NodeClaim, and begins the verification of the Pods that are still starting. Only
 second delete an empty successor, and remove the move's record.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

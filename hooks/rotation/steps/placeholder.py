@@ -7,8 +7,6 @@ Pod if the response omits it.
 :mod:`hooks.rotation.successor` builds the Pod's manifest.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

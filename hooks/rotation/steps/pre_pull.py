@@ -4,8 +4,6 @@ The Pod exists only while it pulls. Its result is stored on the old NodeClaim, w
 it. A Pod is never changed: images that it lacks are pulled by the next Pod of the same name.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import dataclass, replace

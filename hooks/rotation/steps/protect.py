@@ -6,8 +6,6 @@ Protecting a Node means setting ``karpenter.sh/do-not-disrupt`` on it.
 This module also checks whether the Node that runs the placeholder Pod can replace the old node.
 """
 
-from __future__ import annotations
-
 from hooks import names
 from hooks.rotation.checks.may_write.guards import is_being_removed
 from hooks.rotation.checks.may_write.pre_delete import (

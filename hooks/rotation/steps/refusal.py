@@ -8,8 +8,6 @@ Every refusal is quoted in a Warning Event. What follows depends on what the wri
   :mod:`hooks.rotation.cleanup.orphans` repeats it in later syncs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final

@@ -1,7 +1,5 @@
 """The steps that roll back a failed or aborted rotation attempt, and then retry it or wait for a backoff."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime

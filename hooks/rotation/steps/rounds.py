@@ -1,7 +1,5 @@
 """Makes the rounds of a move smaller while Karpenter launches no node for them, and begins the next round."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks import names

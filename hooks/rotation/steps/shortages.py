@@ -1,7 +1,5 @@
 """Records since when the workloads that a rotation moves have lacked Ready Pods."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Final
 

@@ -3,8 +3,6 @@
 :mod:`hooks.rotation.successor.spread` works out what such a node is like.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final
 

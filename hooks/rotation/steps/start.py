@@ -1,7 +1,5 @@
 """Start rotating the next node that is due in a NodePool, or report why no rotation can start."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from functools import partial

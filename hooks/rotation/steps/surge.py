@@ -3,8 +3,6 @@
 These steps apply only to rotations that provision the new node (the successor) first.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 

@@ -3,8 +3,6 @@
 When each moved Pod is healthy or back, :mod:`hooks.rotation.steps.move_end` ends the attempt.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -5,13 +5,11 @@ should share with the old node. The old node's Pods add their own scheduling con
 node is available, the policy's labels become preferences. The Pods' constraints always stay required.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import islice
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from hooks import names
 from hooks.rotation.model.nodepool import Pool
@@ -26,7 +24,7 @@ from hooks.rotation.successor.requirements import (
     unmatchable_keys,
 )
 
-Manifest: TypeAlias = dict[str, Any]
+type Manifest = dict[str, Any]
 """A Kubernetes manifest, or part of one, as plain JSON data with its keys in a fixed order."""
 
 _MAX_AVOIDED_HOSTS: Final = 100

@@ -1,7 +1,5 @@
 """Chooses the images to pull onto the successor before the old node is drained."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The cloud provider's instance types cannot be listed. The placeholder Pod theref
 unless the NodePool is known to allow none, and is replaced by a smaller Pod if Karpenter launches nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 from enum import StrEnum

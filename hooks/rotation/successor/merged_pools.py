@@ -1,7 +1,5 @@
 """Describes a choice of NodePools as one NodePool, so that one placeholder Pod suits them all."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

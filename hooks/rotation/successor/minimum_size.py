@@ -5,8 +5,6 @@ not ask for the old instance type: if that one type lacks spot capacity, Karpent
 The sizes are estimates. :mod:`hooks.rotation.successor.node_fit` checks the node that Karpenter launches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from fractions import Fraction
 from math import ceil

@@ -8,8 +8,6 @@ Even a new node may leave some Pods Pending. :mod:`hooks.rotation.successor.sche
 about those Pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Recognizes the Node conditions with which providers report that a Ready node is unfit for Pods."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

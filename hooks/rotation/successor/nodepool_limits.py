@@ -1,7 +1,5 @@
 """Functions that check whether a NodePool's ``spec.limits`` leave enough capacity for one more node."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

@@ -6,8 +6,6 @@ This module produces the name and the manifest of the placeholder Pod.
 :mod:`hooks.rotation.steps.placeholder` decides when the Pod exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction

@@ -6,8 +6,6 @@ allocatable resources than Karpenter estimates for its instance type. For a very
 sum would exceed that estimate and fit on no new node of the same type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum

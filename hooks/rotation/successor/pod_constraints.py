@@ -1,10 +1,8 @@
 """Works out which node labels the old node's Pods require, and whether the NodePool can provide them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.nodepool import Pool
@@ -21,8 +19,8 @@ from hooks.rotation.successor.requirements import (
 )
 from hooks.rotation.successor.taints import first_untolerated_taint
 
-Term: TypeAlias = tuple[Requirement, ...]
-LabelRequirements: TypeAlias = Mapping[str, Term]
+type Term = tuple[Requirement, ...]
+type LabelRequirements = Mapping[str, Term]
 """The requirements that the successor node must meet for the old node's Pods, by label key."""
 
 _NODE_NAME: Final = "metadata.name"

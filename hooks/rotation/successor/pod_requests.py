@@ -4,8 +4,6 @@ Requests are computed as the scheduler does, following Kubernetes' ``component-h
 :mod:`hooks.rotation.successor.placeholder_size` turns their sum into the placeholder Pod's requests.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

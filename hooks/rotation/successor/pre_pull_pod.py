@@ -3,8 +3,6 @@
 The Pod runs the placeholder's image, and mounts each image to pull as an image volume.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final
 

@@ -5,8 +5,6 @@ Operators such as ``In`` and ``Gt`` have the same meaning as in Karpenter's ``pk
 :mod:`hooks.rotation.successor.affinity` turns the results into a Pod's node affinity.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

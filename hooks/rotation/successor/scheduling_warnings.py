@@ -5,13 +5,11 @@ evicts the Pod anyway when the node expires. That can happen at any hour, and wi
 ready for the other Pods.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final, Protocol, TypeAlias
+from typing import Final, Protocol
 
 from hooks import names
 from hooks.rotation.model.nodes import Node
@@ -45,7 +43,7 @@ class TopologyReader(Protocol):
         """Return the unfinished Pods that match. Raise ListTooLongError if there are ``most`` or more."""
 
 
-Risk: TypeAlias = tuple[Sequence[Pod], str]
+type Risk = tuple[Sequence[Pod], str]
 """Pods that may stay Pending, and the reason. The reason continues a sentence that begins with one Pod."""
 
 

@@ -6,8 +6,6 @@ is left over. To prevent that, placeholder Pods wait for a node at the same time
 kind of node, or different zones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 from math import ceil

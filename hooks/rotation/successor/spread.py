@@ -8,8 +8,6 @@ The requirements only preserve the spread. Pods that share the old node may shar
 has the zone or the capacity type that it prefers keeps that in the same way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final

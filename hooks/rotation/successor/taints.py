@@ -1,7 +1,5 @@
 """Functions that compare Pods' tolerations with taints, and choose the placeholder Pod's tolerations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ The template may have changed since the old node was created. The cloud provider
 be listed, so all that is known about the new node's size is the CPU count that the template requires.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Finds Pods on other nodes whose anti-affinity keeps a moving Pod out of the successor's zone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

@@ -3,8 +3,6 @@
 The record of the halt names these Nodes, and :mod:`hooks.rotation.upkeep.closed_nodes` closes them.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final
 

@@ -4,8 +4,6 @@ A changed image or template is no such evidence. It only lets :mod:`hooks.rotati
 Pods on the failed nodes.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from enum import StrEnum

@@ -4,8 +4,6 @@ Only that NodePool's own syncs can close its faulty nodes, replace them, and see
 can annotate only its own NodePool, so one NodePool copies the halt, and the other then removes it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.rotation.context import View

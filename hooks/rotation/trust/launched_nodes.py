@@ -9,8 +9,6 @@ A Pod that has failed for long enough counts against the revision if all of this
 - The workload did not lack Ready Pods before the launch, as one with a leader does.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace

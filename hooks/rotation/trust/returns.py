@@ -4,8 +4,6 @@ The record outlasts the attempts. It delays the retries, raises the alert, and k
 Nodes, because consolidation would otherwise move the Pods again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace

@@ -5,8 +5,6 @@ rotation counts as failed, and :mod:`hooks.rotation.trust.watch` does so for sev
 :mod:`hooks.rotation.trust.halt` acts on the count.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

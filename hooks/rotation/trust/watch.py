@@ -6,8 +6,6 @@ delete. During ``drift.soak``, an idle NodePool examines them too, because the l
 :mod:`hooks.rotation.trust.launched_nodes` adds what fails on the nodes that no rotation has launched.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Sequence
 from contextlib import suppress

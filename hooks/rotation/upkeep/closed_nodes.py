@@ -4,8 +4,6 @@ Each reason comes from a stored record or from the Node's Jobs. So no way of end
 or a repair needs its own cleanup.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -9,16 +9,14 @@ Without a lead time, which is the default, no turn is estimated. A Node is close
 skip it or to wait for its Jobs, so a NodePool without Jobs costs no read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from functools import cached_property
 from typing import Final
 
 from hooks import names
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_move.hazards import JOB_REASONS
 from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_start.closing import AT_LIMITS, pool_obstacle
@@ -193,7 +191,7 @@ class _Review:
             return False
         return self._turns_of_next_window is not None and self._turns_of_next_window.is_near(claim)
 
-    @lazy
+    @cached_property
     def _turns_of_next_window(self) -> Turns | None:
         view = self._view
         opens = self._situation.timetable.calendar.first_open(view.now)

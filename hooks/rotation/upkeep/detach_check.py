@@ -4,8 +4,6 @@ Only the hook server can try the patch, so the commands learn the result from th
 depends on it, because the start checks try the patch themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final

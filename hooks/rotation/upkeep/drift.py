@@ -5,8 +5,6 @@ The first rotation of a node that drifted early is a probe, which is recorded in
 makes the NodePool's nodes due.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta

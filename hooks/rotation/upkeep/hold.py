@@ -7,8 +7,6 @@ annotation. If that response is lost, the next sync wants the same step, and run
 A hold stays until no query holds, also between the windows, so that ``status`` and ``plan`` show it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta

@@ -4,8 +4,6 @@ The NodePool's ``move-check`` annotation shows the result to the start checks, t
 status. A check that has passed is repeated only before each move.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from hooks import names

@@ -4,8 +4,6 @@ Karpenter sets ``NodeRegistrationHealthy`` back to True only after several more 
 static NodePool creates no more nodes by itself, so its rotations would stay blocked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Removes the request of ``rotate --now`` when it is over, and reports the nodes that are left."""
 
-from __future__ import annotations
-
 from hooks import names
 from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.durations import format_timestamp

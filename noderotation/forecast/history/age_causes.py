@@ -1,7 +1,5 @@
 """Explain why a node became older than the limit."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,15 +1,13 @@
 """Build the result of ``noderotation report``: which nodes were too old, or still run an image."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cached_property
 
 from hooks.history.model import BlockedBy, Outcome
 from hooks.history.records import describe_forced_pods
-from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from noderotation.forecast.history.age_causes import AgeCause, cause_of
 from noderotation.forecast.history.archive import Archive
@@ -57,18 +55,18 @@ class AgeReport:
         """Return whether the gap could hide a node that is over the limit or still runs an image."""
         return unknown.can_hide(self.limit) or bool(self.images and unknown in self.images.doubts)
 
-    @lazy
+    @cached_property
     def findings(self) -> list[Row]:
         """The nodes that are over the limit or run an image, followed by those that may be or do."""
         rows = (row for row in self.rows if row.cause is not None)
         return sorted(rows, key=lambda row: row.verdict is not Verdict.OVER)
 
-    @lazy
+    @cached_property
     def verdicts(self) -> Counter[Verdict | None]:
         """The number of nodes with each verdict on their age."""
         return Counter(_age_verdict(row.age, self.limit) for row in self.rows)
 
-    @lazy
+    @cached_property
     def ended(self) -> Counter[str]:
         """The number of nodes that ended in the period, by outcome."""
         return Counter(row.age.state for row in self.rows if row.age.state != RUNNING)

@@ -1,15 +1,13 @@
 """Define the stored history of a cluster, together with the NodePools and NodeClaims that exist now."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cached_property
 
 from hooks import names
 from hooks.history.model import NOT_GOVERNED, Interval, NodeInventory, RotationRecord
-from hooks.lazy import lazy
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 from noderotation.forecast.model.engine.fleet import Fleet
 
@@ -46,14 +44,14 @@ class Archive:
     newest: datetime | None
     """The latest timestamp in the input, which shows roughly when a dump was taken."""
 
-    @lazy
+    @cached_property
     def pools(self) -> frozenset[str]:
         """The names of all NodePools, including deleted ones that still have a history."""
         claims = self.fleet.claims.values()
         named = {record.node_pool for record in self.records} | {claim.pool for claim in claims}
         return frozenset({*self.inventories, *self.fleet.node_pools, *named} - {""})
 
-    @lazy
+    @cached_property
     def _by_claim(self) -> Mapping[str, list[RotationRecord]]:
         grouped = defaultdict(list)
         for record in self.records:

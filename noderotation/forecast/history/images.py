@@ -4,8 +4,6 @@ The NodeClaims show which nodes run now, so a gap in the history leaves only the
 doubt. For an earlier time the history is the only evidence, and a gap at that time can hide a node.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from collections.abc import Iterator, Sequence

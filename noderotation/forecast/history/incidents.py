@@ -1,7 +1,5 @@
 """Select and describe the failed verifications, halts, holds and repairs of a period."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple

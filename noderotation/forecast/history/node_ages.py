@@ -1,7 +1,5 @@
 """Work out which nodes existed in a period, and how old each node became."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

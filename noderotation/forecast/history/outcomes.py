@@ -1,7 +1,5 @@
 """Put the numbers of records with each outcome into words."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,13 +1,9 @@
 """Define the period that a command looks at, and format times and ages for it."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks.rotation.model.durations import format_human_duration
 from noderotation.forecast.wording import local

@@ -1,7 +1,5 @@
 """Tell from the name of a Pod which workload it belonged to. The records do not list Pods."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

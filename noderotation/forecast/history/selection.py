@@ -1,7 +1,5 @@
 """Select the records that ``noderotation history`` shows, by NodePool, node, workload and outcome."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 

@@ -5,8 +5,6 @@ observation can therefore hide only nodes that were created and deleted within t
 is younger than the period is long.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass

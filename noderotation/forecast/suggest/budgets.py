@@ -1,7 +1,5 @@
 """Decide who keeps the disruption budgets of each NodePool, and choose those that the user has to write."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Compare a proposal with changing nothing, and withdraw the parts of it that make a NodePool worse off."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ An existing policy keeps its name and its selector. NodePools that need other se
 policy's NodePools get a new, more specific policy.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

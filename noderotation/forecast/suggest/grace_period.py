@@ -1,7 +1,5 @@
 """Decide whether to offer a ``terminationGracePeriod``, with which Karpenter force-deletes Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from hooks.rotation.checks.may_move.drain_blockers import pods_to_drain

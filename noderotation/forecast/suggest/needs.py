@@ -1,7 +1,5 @@
 """Work out what one NodePool needs: the mildest policy that suits it, and changes to the NodePool itself."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Test how long the suggested policies need for the next machine image, which drifts every node."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Describe the changes to NodePools that go with the suggested policies, as kubectl commands."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections import defaultdict

@@ -1,11 +1,9 @@
 """List what the suggested policies leave unsolved."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
@@ -21,7 +19,7 @@ from noderotation.forecast.model.plan.policy_changes import SHORT_OF_TIME
 from noderotation.forecast.model.plan.remedies import Results
 from noderotation.forecast.suggest.needs import Needs, Request
 
-Outcome: TypeAlias = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
+type Outcome = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
 _ORDER: Final[Sequence[Outcome]] = ("notRotated", "unchanged", "expires", "atRisk", "forced")
 MORE_HOURS: Final = "To rotate more nodes in time, allow more hours with --days, --start and --end."
 _RETIRING: Final = "If you are retiring the NodePool, leave that to Karpenter."

@@ -4,13 +4,11 @@ Every NodePool is simulated for at least one lifetime of its nodes. To keep that
 short-lived nodes drop out of the simulation of NodePools whose nodes live much longer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from math import ceil
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.policy import Policy
@@ -20,7 +18,7 @@ from noderotation.forecast.model.engine.simulated_node import Assumptions, Simul
 from noderotation.forecast.model.engine.simulation import InitialPoolState, simulate
 from noderotation.forecast.model.plan.remedies import Results, linked_groups, with_policy
 
-Policies: TypeAlias = Mapping[str, Policy]
+type Policies = Mapping[str, Policy]
 
 SHORTEST_SPAN: Final = 31 * DAY
 """This covers the default period of `noderotation plan`, and Karpenter's default ``expireAfter``."""

@@ -1,7 +1,5 @@
 """Build label selectors that match chosen NodePools, and that win against other policies' selectors."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

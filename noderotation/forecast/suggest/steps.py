@@ -1,7 +1,5 @@
 """Put everything that the user has to do into an order in which no step makes Karpenter drain a node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby

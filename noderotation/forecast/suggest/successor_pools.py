@@ -1,7 +1,5 @@
 """Decide which NodePools get ``surge.successorNodePools``."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks import names

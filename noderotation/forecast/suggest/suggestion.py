@@ -1,7 +1,5 @@
 """Build the result of ``noderotation suggest``: tested policies, NodePool changes and unsolved problems."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

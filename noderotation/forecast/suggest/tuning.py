@@ -4,8 +4,6 @@ The settings are tried from the mildest to the strongest, and a setting is kept 
 setting of ``spec.safety`` is tried, and neither is one that deletes a node before its successor exists.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Answer what the owners of one namespace must change, so that their workloads survive a drain."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Answer what happens to one node, and why the node misses its deadline."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hooks.rotation.model.nodes import Claim

@@ -1,7 +1,5 @@
 """Answer what happens to the whole cluster or to one NodePool, with and without noderotation."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace

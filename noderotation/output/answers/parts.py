@@ -1,7 +1,5 @@
 """Build the sentences, tables and lists that several short answers contain."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import Final

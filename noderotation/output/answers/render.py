@@ -1,7 +1,5 @@
 """Choose the short answer that fits the user's question, and format it as text, Markdown or JSON."""
 
-from __future__ import annotations
-
 from noderotation.console import to_json
 from noderotation.forecast.new_node_notes import NEW_NODES
 from noderotation.forecast.report import Report

@@ -1,7 +1,5 @@
 """Answer which nodes are rotated in the next maintenance window."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from datetime import timedelta

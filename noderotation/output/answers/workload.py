@@ -1,7 +1,5 @@
 """Answer what happens to one workload: when each Pod moves, and whether the workload is down."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 

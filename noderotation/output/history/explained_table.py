@@ -1,7 +1,5 @@
 """Group the rows of a table under their explanations, and choose the rows that fit on the screen."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Format the output of ``noderotation history`` as JSON and CSV."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """Format the records of a period for a terminal: a summary, what went wrong, and the other records."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Format everything that the history knows about one node, for ``noderotation history --node``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 from typing import Final

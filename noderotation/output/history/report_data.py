@@ -1,7 +1,5 @@
 """Format the output of ``noderotation report`` as JSON and CSV."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Final
 

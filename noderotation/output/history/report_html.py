@@ -1,7 +1,5 @@
 """Render the output of ``noderotation report`` as one HTML document without scripts, for print or archive."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from jinja2 import Environment, PackageLoader, StrictUndefined

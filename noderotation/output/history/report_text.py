@@ -1,7 +1,5 @@
 """Format the output of ``noderotation report`` for a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

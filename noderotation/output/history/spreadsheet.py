@@ -1,18 +1,16 @@
 """Write CSV in which a spreadsheet program reads every name and message as text."""
 
-from __future__ import annotations
-
 import csv
 import io
 import re
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
-from typing import Final, TypeAlias
+from typing import Final
 
 from noderotation.console import plain_value
 from noderotation.output.layout import printable
 
-Cell: TypeAlias = str | int | bool | datetime | timedelta | None
+type Cell = str | int | bool | datetime | timedelta | None
 
 _MONTH: Final = (
     "jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?"

@@ -1,10 +1,8 @@
 """Convert a policy back into a RotationPolicy manifest, without the fields that have their default."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import timedelta
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from hooks import names
 from hooks.rotation.model.durations import format_manifest_duration, format_timestamp
@@ -13,7 +11,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Jobs, Policy, default_jo
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.windows import day_names, format_clock
 
-Fields: TypeAlias = dict[str, Any]
+type Fields = dict[str, Any]
 _OFF: Final = {"enabled": False}
 
 

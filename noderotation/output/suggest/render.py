@@ -1,7 +1,5 @@
 """Format the result of ``noderotation suggest`` as YAML with a summary, or as JSON."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final

@@ -5,8 +5,6 @@ Owns the shape of the calls. :mod:`.metacontroller.clientgo.httpclient` makes th
 :class:`noderotation.simulator.cluster.errors.ApiError` and nothing else.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 

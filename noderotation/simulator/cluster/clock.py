@@ -3,8 +3,6 @@
 Owns the one "now" that all parts of the cluster share. Real time never enters here.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 

@@ -5,8 +5,6 @@ world around Kubernetes reacts. A controller keeps no truth of its own: it reads
 it remembers (a timer, a batch) may be lost without harm.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Protocol

@@ -4,8 +4,6 @@ Owns when one next hits. Five fields with lists, ranges, steps and names, and th
 ``robfig/cron`` reads them (ParseStandard), which Karpenter uses.
 """
 
-from __future__ import annotations
-
 import calendar
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta

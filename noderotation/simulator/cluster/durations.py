@@ -4,8 +4,6 @@ Owns parsing and the canonical text; a decoded controller goes to the hooks with
 (``60s`` arrives as ``1m0s``), because Metacontroller sends its typed copy.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 from typing import Final

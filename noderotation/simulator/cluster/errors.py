@@ -4,8 +4,6 @@ Owns the error hierarchy; no library error leaves the module that met it. Leaves
 failed sync (backoff, delay, silence) to :mod:`noderotation.simulator.cluster.metacontroller.syncloop`.
 """
 
-from __future__ import annotations
-
 from http import HTTPStatus
 
 

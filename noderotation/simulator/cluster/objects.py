@@ -4,11 +4,9 @@ Owns nothing but the way into ``metadata``; objects are plain dicts exactly as t
 wire, so that a hook sees them whole.
 """
 
-from __future__ import annotations
+from typing import Any
 
-from typing import Any, TypeAlias
-
-Obj: TypeAlias = dict[str, Any]
+type Obj = dict[str, Any]
 """A decoded JSON object."""
 
 

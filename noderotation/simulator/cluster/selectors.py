@@ -4,8 +4,6 @@ Owns matching. A selector that is absent selects everything, as Metacontroller h
 and related rules.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 

@@ -4,8 +4,6 @@ The nodes expire, and afterwards the bad image is in use for as long as in the r
 faults of :mod:`.scenario` are not injected, because steps of a rotation trigger most of them.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from noderotation.simulator.cluster.objects import Obj

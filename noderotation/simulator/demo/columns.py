@@ -1,7 +1,5 @@
 """Drops optional columns from a table when the terminal is too narrow, so that no name is cut off."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """The command ``noderotation demo``: its flags, its output files, and its handling of signals."""
 
-from __future__ import annotations
-
 import io
 import json
 import logging
@@ -11,11 +9,10 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import TextIO
+from typing import TextIO, override
 
 import click
 from rich.console import Console
-from typing_extensions import override
 
 from hooks.telemetry.log import configure
 from noderotation.flags.shared import output_flag

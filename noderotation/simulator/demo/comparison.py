@@ -3,8 +3,6 @@
 One function measures both histories. It reads no annotation and no Event of noderotation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta

@@ -3,12 +3,10 @@
 :mod:`.scenario` decides when each fault is injected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from hooks import names
 from noderotation.simulator.cluster.objects import Obj, labels_of, metadata_of, name_of
@@ -24,7 +22,7 @@ from noderotation.simulator.demo import manifests
 if TYPE_CHECKING:
     from noderotation.simulator.cluster.store.store import ObjectStore
 
-Later: TypeAlias = Callable[[datetime, Callable[[], None]], None]
+type Later = Callable[[datetime, Callable[[], None]], None]
 """Schedules an action for a simulated time."""
 FAULT: Final = "Injected fault: "
 """The words that begin the announcement of every fault."""

@@ -1,7 +1,5 @@
 """Writes the demo's history atomically: an existing file stays until the new one is complete."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ Nodes with the bad image become Ready, but the workload Pods on them never do. T
 cluster. :mod:`.imageverdict` or :mod:`.moveverdict` judges how noderotation responded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Judges the second part of the demo from its history: a bad image must be stopped after one node."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final

@@ -3,8 +3,6 @@
 The servers do not run as Pods of this cluster. :mod:`noderotation.simulator.hookserver` runs them instead.
 """
 
-from __future__ import annotations
-
 import base64
 from typing import Final
 

@@ -3,8 +3,6 @@
 :mod:`.installation` has the objects of noderotation itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import timedelta

@@ -3,8 +3,6 @@
 Announcements have a pane of their own, so that the many routine steps cannot push them off the screen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 

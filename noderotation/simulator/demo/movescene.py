@@ -3,8 +3,6 @@
 This module only changes the cluster. :mod:`.moveverdict` judges how noderotation responded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """Judges the last part of each scenario from its history: a Pod that tries the bad image must come back."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Final

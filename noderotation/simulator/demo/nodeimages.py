@@ -1,7 +1,5 @@
 """Simulates the bad node image: its nodes become Ready, but the workload Pods on them never do."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Draws the table of the old nodes in the live view. Every colour accompanies a word that says the same."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from types import MappingProxyType

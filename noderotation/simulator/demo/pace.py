@@ -4,8 +4,6 @@ Time passes slowly during a rotation, faster in an open window, and fastest when
 still for a moment after each announcement.
 """
 
-from __future__ import annotations
-
 import time
 from datetime import datetime
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """Renders the demo's HTML page: the output of ``noderotation plan`` before the first window."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -3,8 +3,6 @@
 :mod:`.sentences` words the messages, and :mod:`.view` draws them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta

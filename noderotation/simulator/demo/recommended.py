@@ -1,12 +1,8 @@
 """The scenario ``recommended``: a night with the recommended set-up, and the way back from a bad image."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from noderotation.forecast.recommended import RECOMMENDED_POLICY
 from noderotation.output.suggest.manifest import manifest_of

@@ -1,7 +1,5 @@
 """The demo's closing report and its JSON form: the verdict, the rotations, and the comparison."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta

@@ -3,8 +3,6 @@
 The summary of a pass contains the verdict and the comparison, and fits on a screen of 80 by 24.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 from types import MappingProxyType

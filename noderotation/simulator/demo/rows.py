@@ -4,8 +4,6 @@
 NodeClaim, because the KWOK provider gives Nodes very long names.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum

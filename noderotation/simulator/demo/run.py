@@ -4,8 +4,6 @@ This module has what both scenarios share, and records the history. Pacing only 
 and never changes what happens in the cluster.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

@@ -12,8 +12,6 @@ The first NotReady node and the blocking PDB are only for the viewer. The mutant
 found without them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta

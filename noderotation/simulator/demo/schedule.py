@@ -4,8 +4,6 @@ The nodes are created on a Monday in May and expire after twenty days. Each nigh
 noderotation is installed before the last two windows of the nodes' lives.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, time, timedelta
 from typing import Final

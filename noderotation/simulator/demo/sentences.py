@@ -1,7 +1,5 @@
 """Turns the changes in the demo's cluster into sentences. Most changes need no sentence."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

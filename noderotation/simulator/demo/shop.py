@@ -1,7 +1,5 @@
 """Builds the simulated cluster that both runs of the demo start from: a NodePool that runs a web shop."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from functools import partial
 from typing import Final

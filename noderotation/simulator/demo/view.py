@@ -3,18 +3,15 @@
 The live view fits into 80 columns and 24 rows. :mod:`.reportview` prints the closing summary.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from time import monotonic
-from typing import Final, Self
+from typing import Final, Self, override
 
 from rich.console import Console, Group, RenderableType
 from rich.constrain import Constrain
 from rich.live import Live
 from rich.table import Table
 from rich.text import Text
-from typing_extensions import override
 
 from hooks.rotation.model.durations import format_human_duration
 from noderotation.simulator.demo.columns import WIDEST

@@ -1,11 +1,7 @@
 """The scenario ``faults``: the default strategy under injected faults, a halt, and then one move."""
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.imageupdate import ImageUpdate

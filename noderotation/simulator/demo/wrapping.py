@@ -1,7 +1,5 @@
 """Wraps the demo's text, so that no line is cut off or wider than a standard terminal."""
 
-from __future__ import annotations
-
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 

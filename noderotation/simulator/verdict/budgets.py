@@ -6,8 +6,6 @@ of Kubernetes v1.36.3: the expected number of Pods comes from the workload's sca
 rounded up.
 """
 
-from __future__ import annotations
-
 from math import ceil
 
 from noderotation.simulator.verdict.case import Case

@@ -4,8 +4,6 @@ The check reads the Events in which Metacontroller reports failed calls. Calls c
 is rotated correctly.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from noderotation.simulator.verdict.case import Case

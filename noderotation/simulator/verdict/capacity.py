@@ -4,8 +4,6 @@ The requests are summed from the Pods. The sum leaves out init containers and ov
 bound. :mod:`.lifecycle` checks whether the successor was ready.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping

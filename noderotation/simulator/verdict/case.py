@@ -3,14 +3,10 @@
 :mod:`.checks` lists the checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TypeAlias
-
-from typing_extensions import override
+from typing import override
 
 from noderotation.simulator.verdict.history import Change, Moment, replay
 from noderotation.simulator.verdict.queries import POOL_LABEL, is_leaving, label
@@ -95,5 +91,5 @@ class Case:
         return frozenset(str(mark) for mark in self.operator if mark.stands_at(revision))
 
 
-Check: TypeAlias = Callable[[Case], list[str]]
+type Check = Callable[[Case], list[str]]
 """Tells, one sentence each, what is wrong; the name of the function is the name of the breach."""

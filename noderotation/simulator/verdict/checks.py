@@ -3,12 +3,9 @@
 The checks themselves are defined in the other modules of this package.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
-
-from typing_extensions import override
+from typing import override
 
 from noderotation.simulator.verdict.budgets import budgets_kept, budgets_there
 from noderotation.simulator.verdict.calls import calls_answered

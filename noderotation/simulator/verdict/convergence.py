@@ -3,8 +3,6 @@
 Two steps that undo each other's writes would never stop.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A NodeClaim's deadline is its creationTimestamp plus its spec.expireAfter. If a 
 NodePool records no rotation for it, the deletion is attributed to Karpenter.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from noderotation.simulator.verdict.case import Case

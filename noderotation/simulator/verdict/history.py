@@ -4,18 +4,16 @@ This module replays a history, and reads and writes it as JSON lines. Changes ar
 revisions, whichever watch reported them. Arrival times are used only to measure durations.
 """
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
-Object: TypeAlias = dict[str, Any]
+type Object = dict[str, Any]
 """A Kubernetes object as JSON."""
-Objects: TypeAlias = dict[tuple[str, str], Object]
+type Objects = dict[tuple[str, str], Object]
 """(namespace, name) to object."""
 
 

@@ -4,8 +4,6 @@ Each launch costs money, and a part of the cloud account's quota of API calls. A
 deletes nodes harms no Pod, so no other check would notice it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 

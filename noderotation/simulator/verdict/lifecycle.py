@@ -4,8 +4,6 @@ The checks use only what the cluster's objects showed. A candidate is the NodeCl
 anchor is the NodePool's ``active-rotation`` annotation, which names the candidate.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from math import inf
 

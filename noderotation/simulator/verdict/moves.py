@@ -4,8 +4,6 @@ The Pods are counted here. Of noderotation's records, only the successor's name,
 whether a newer revision has superseded it are read.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

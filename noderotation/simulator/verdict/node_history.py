@@ -5,20 +5,17 @@ every attempt that left its node alive must have exactly one record, and no othe
 record may be missing or have the outcome ``Unknown`` only inside a gap that the history declares.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TypeAlias
 
 from noderotation.simulator.verdict.history import Change, Object, replay
 from noderotation.simulator.verdict.queries import POOL_LABEL, label
 
-Period: TypeAlias = tuple[datetime, datetime]
-Key: TypeAlias = tuple[str, str]
+type Period = tuple[datetime, datetime]
+type Key = tuple[str, str]
 """The UID of a NodeClaim, and the start of an attempt that left the node alive ("" for the node's end)."""
 
 _PREFIX = "noderotation.io/"

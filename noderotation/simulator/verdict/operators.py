@@ -4,8 +4,6 @@ noderotation must neither remove such a mark nor claim it as its own, and must n
 has protected. The :class:`Case` lists the users' marks.
 """
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.case import CORDON, Case, OperatorMark
 from noderotation.simulator.verdict.history import Object
 from noderotation.simulator.verdict.queries import (

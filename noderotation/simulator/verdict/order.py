@@ -3,8 +3,6 @@
 The checks ignore the pause after a failed rotation, and NodeClaims whose rotation has failed before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 

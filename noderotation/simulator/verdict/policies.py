@@ -3,8 +3,6 @@
 This module does not know which of several policies wins, so it uses the most lenient one.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from noderotation.simulator.verdict.history import Object

@@ -5,8 +5,6 @@ until the old NodeClaim is gone. The successor is not checked earlier, because t
 noderotation learned of it.
 """
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment
 from noderotation.simulator.verdict.policies import is_recreated

@@ -3,12 +3,9 @@
 The annotation and label names are deliberately repeated here instead of being imported from ``hooks``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterator, Mapping
-from typing import TypeAlias
 
 from noderotation.simulator.verdict.history import Moment, Object, Objects
 
@@ -72,7 +69,7 @@ STAYS_ON_THE_POOL = frozenset(
 :mod:`.verification` verifies that ``verifying`` and ``last-verified`` are removed in time.
 """
 _OURS = re.compile(r"(?:lane-([0-9]{1,4})\.)?(noderotation\.io/.*)")
-World: TypeAlias = Mapping[str, Objects]
+type World = Mapping[str, Objects]
 
 
 def annotation(thing: Object | None, key: str) -> str | None:

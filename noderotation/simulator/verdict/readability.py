@@ -3,8 +3,6 @@
 The checks can then trust their input. An invalid history is a violation, because it would prove nothing.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

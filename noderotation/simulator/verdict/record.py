@@ -4,8 +4,6 @@ Each mark is one line, before all changes: ``{"operator": {"node": ..., "what": 
 "since": revision, "until": revision or null}}``. :mod:`.history` defines the other lines.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict

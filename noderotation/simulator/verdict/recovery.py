@@ -3,8 +3,6 @@
 The numbers come from the Pods and their controllers, never from the records that noderotation writes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from typing import NamedTuple

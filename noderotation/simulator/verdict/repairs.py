@@ -4,8 +4,6 @@ noderotation records its repairs on the NodePool, but a check must not take its 
 therefore reads only the faults that a test has put on the Nodes, and what Karpenter and the kubelets report.
 """
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment, Object
 from noderotation.simulator.verdict.queries import annotation, has_condition, is_leaving, is_ready

@@ -3,8 +3,6 @@
 :mod:`.singletons` checks whether the new Pod was Ready before the old Pod was removed.
 """
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment
 from noderotation.simulator.verdict.queries import annotation

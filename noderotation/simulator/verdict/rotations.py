@@ -1,12 +1,9 @@
 """Extracts a NodePool's rotations from a history, and measures how long their phases took."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from statistics import median
-from typing import TypeAlias
 
 from noderotation.simulator.verdict.history import Change, Moment, replay
 from noderotation.simulator.verdict.queries import (
@@ -22,7 +19,7 @@ from noderotation.simulator.verdict.queries import (
     placeholders,
 )
 
-Interval: TypeAlias = tuple[Change | None, Change | None]
+type Interval = tuple[Change | None, Change | None]
 """The first and the last change of a phase. A change that has not happened is None."""
 
 

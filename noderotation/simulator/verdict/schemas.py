@@ -3,15 +3,12 @@
 Other fields are not validated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Annotated, Any, Literal, NotRequired, Required
+from typing import Annotated, Any, Literal, NotRequired, Required, TypedDict
 from zoneinfo import ZoneInfo
 
 from pydantic import AfterValidator, Field, TypeAdapter
-from typing_extensions import TypedDict
 
 from noderotation.simulator.verdict.capacity import parse_amount
 from noderotation.simulator.verdict.times import parse_duration, parse_time

@@ -1,7 +1,5 @@
 """Checks that nodes in rotation have no more of a Deployment's Pods than ``surge.maxUnavailable`` allows."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.budgets import covers, spared_by
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Object

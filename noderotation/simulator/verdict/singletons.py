@@ -4,8 +4,6 @@ A singleton is a Deployment with one replica and a strategy that starts the new 
 itself is no violation, and neither is an eviction after the rollout has timed out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import timedelta

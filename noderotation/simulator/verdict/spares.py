@@ -1,7 +1,5 @@
 """Recognizes unused nodes that were provisioned for a rotation attempt. Deleting such a node harms no Pod."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.history import Moment
 from noderotation.simulator.verdict.queries import (
     PREFIX,

@@ -4,8 +4,6 @@ A history's own clock can start at any value. Objects carry whole seconds, so ev
 :data:`SLACK`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A successor must be protected until the moved workloads have recovered and the c
 that, the lane's ``verifying`` annotation and the successor's markers must be removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from math import inf

@@ -4,8 +4,6 @@ The check compares the local time in each window's time zone. It accepts a windo
 the NodePool, and ignores exclusions. On the two nights a year when clocks change, it may be an hour off.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import datetime, time, timedelta
@@ -65,7 +63,7 @@ def is_requested_now(pool: Object, claim: str, at: datetime) -> bool:
         since, until = (datetime.fromisoformat(request[key]) for key in ("since", "until"))
         is_short = until - since <= timedelta(days=1)
         return is_short and since - SLACK <= at <= until + SLACK and claim in request["claims"]
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return False
 
 

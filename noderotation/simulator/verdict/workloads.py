@@ -4,8 +4,6 @@ A workload is a controller or a PodDisruptionBudget. Workloads are read from the
 that noderotation writes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 

@@ -1,7 +1,5 @@
 """One mock of AWS and one control plane for the whole run, with the recommended installation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The provider can reach no account. ``env`` stands in for it here, so nothing opens a connection."""
 
-from __future__ import annotations
-
 import socket
 from pathlib import Path
 

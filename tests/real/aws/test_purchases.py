@@ -4,8 +4,6 @@ Each situation has two equal NodePools. In a shortage, each has its own zones, s
 discover the shortage themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Rotations with the recommended set-up and the real AWS provider. The scenarios run at the same time."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterator
 from contextlib import closing

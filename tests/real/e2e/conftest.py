@@ -3,8 +3,6 @@
 Each test brings a world with a pool of its own name, and runs its own hook server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """The real API server takes everything that we ship, and refuses bad policies naming the field."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

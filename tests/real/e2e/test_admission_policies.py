@@ -1,7 +1,5 @@
 """Rotations under ValidatingAdmissionPolicies and a LimitRange, on the real API server."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What the audit log tells of each call, and what the manifests allow; this needs no cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.support.real.e2e.audit import (

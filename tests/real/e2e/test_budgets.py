@@ -1,7 +1,5 @@
 """The hook server keeps the disruption budgets, beside the real Karpenter, kubectl and Helm."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import time

@@ -3,8 +3,6 @@
 If the variable ``DESCHEDULER`` names the descheduler's binary, the nights run it. Otherwise they play it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import threading

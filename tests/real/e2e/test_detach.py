@@ -3,8 +3,6 @@
 The nights run at the same time, each in its own NodePool.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -4,8 +4,6 @@ There is no kubelet, so a Pod object stands in for the hook server, which runs o
 server does not proxy to loopback addresses. One test therefore reads the real server's metrics directly.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

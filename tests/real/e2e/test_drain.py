@@ -4,8 +4,6 @@ Owns the order: all scenes of the catalogue at the same time, each a test that w
 over; then one by one those that stop a server; then what all of them together asked of the API server.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

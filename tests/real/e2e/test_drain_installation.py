@@ -5,8 +5,6 @@ machine's loopback. So the webhook's Service, its certificate and the authority 
 told are those that a user makes; only the number of replicas is another, and the server runs here.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """What a history tells of one Deployment; this needs no cluster."""
 
-from __future__ import annotations
-
 from itertools import count
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Rotations finish without a command although a workload is hard to move, beside the real controllers."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Which hook server a call of the controllers goes to; this needs no cluster."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 import pytest

@@ -1,7 +1,5 @@
 """A kubeconfig that impersonates a user, on the real API server."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

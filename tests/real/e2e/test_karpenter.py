@@ -1,7 +1,5 @@
 """What differs between Karpenter's versions: the NodePool's fields, the traces of a deletion, and repair."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 

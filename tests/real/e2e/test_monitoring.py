@@ -3,8 +3,6 @@
 Also the commands of the runbook: each that only looks is run as it stands there.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 

@@ -3,8 +3,6 @@
 All mutants run at the same time, each as the hook server of its own pool.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Holds with the real Prometheus, and notifications from two hook servers, on the real control plane."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager

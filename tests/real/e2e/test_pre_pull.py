@@ -1,7 +1,5 @@
 """The pre-pull Pod on the real API server. KWOK reports the Pod as running without pulling anything."""
 
-from __future__ import annotations
-
 from hooks import names
 from tests.support.real.e2e.one_node import LIMIT_RANGE, POOL, one_node, stage
 from tests.support.real.e2e.stage import RealStage

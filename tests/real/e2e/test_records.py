@@ -1,7 +1,5 @@
 """After a night with a killed hook server, the records must match an independent observer."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, closing

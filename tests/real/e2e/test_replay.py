@@ -1,7 +1,5 @@
 """What gets a second play, and when a run is red; by a real pytest, without a cluster."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """One command rolls a new image out to three NodePools, and ``report --image`` shows when it is done."""
 
-from __future__ import annotations
-
 import json
 from contextlib import ExitStack
 

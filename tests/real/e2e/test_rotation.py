@@ -1,7 +1,5 @@
 """A pool of five real Karpenter nodes is rotated node by node, judged by the whole history."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor

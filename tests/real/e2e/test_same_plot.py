@@ -11,8 +11,6 @@ differs every time; so a scenario that tells something else is played once more 
 what differs again is a difference. Few may need that.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.real.e2e.played import COMPARED, FAILED, PLAYED

@@ -5,8 +5,6 @@ of signals; then one by one those that change what all of them rest on. Each is 
 which waits until its scenario is over.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import Future
 from functools import partial

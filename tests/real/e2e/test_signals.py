@@ -1,7 +1,5 @@
 """The story of signals on the real control plane, and each call of it once more."""
 
-from __future__ import annotations
-
 from concurrent.futures import Future
 
 

@@ -1,7 +1,5 @@
 """A short storm of ``make soak`` on the real control plane; only ``make e2e-long`` collects it."""
 
-from __future__ import annotations
-
 from random import Random
 
 from tests.support.real.e2e.control_plane import ControlPlane

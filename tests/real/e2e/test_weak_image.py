@@ -1,7 +1,5 @@
 """Tests ``drift.soak``, the watch outside the windows, repairs and ``--now`` on a real control plane."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.real.e2e.control_plane import ControlPlane

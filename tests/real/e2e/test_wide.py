@@ -1,7 +1,5 @@
 """A Deployment on every node moves in four lanes, beside the real Karpenter's consolidation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

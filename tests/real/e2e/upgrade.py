@@ -4,8 +4,6 @@ The previous release comes from git. Its CRDs and permissions need a control pla
 ``make e2e-upgrade`` collects this file.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

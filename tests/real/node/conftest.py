@@ -1,7 +1,5 @@
 """One cluster for all tests: a control plane, a registry, real nodes, and the chart installed with helm."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import closing

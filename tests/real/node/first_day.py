@@ -5,8 +5,6 @@ The chart runs the real Metacontroller in a real Pod. That needs a control plane
 already run.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

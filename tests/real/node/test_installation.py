@@ -1,7 +1,5 @@
 """The tests are contained, and the chart rotates real nodes."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``spec.prePull`` in real rotations, with real kubelets and a real registry."""
 
-from __future__ import annotations
-
 from statistics import median
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests the alerts on counters and on the certificate, and that no alert fires while all is well."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from pathlib import Path
 

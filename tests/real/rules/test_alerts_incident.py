@@ -1,7 +1,5 @@
 """The causes of one incident share one critical alert, and any other failure has its own."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

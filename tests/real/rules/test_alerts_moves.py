@@ -1,7 +1,5 @@
 """Tests the alerts of the MoveFirst strategy, and what the other alerts do during a move and after it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The alerts of workload safety, and what the other alerts do while workload safety makes a pool wait."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests the alerts on the current state of a NodePool or of the hook server."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests the alerts on missing progress: a backlog of due nodes, and a window without a completed rotation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path

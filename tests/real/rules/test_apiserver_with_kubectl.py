@@ -1,7 +1,5 @@
 """What kubectl does with the simulator's API server, as an operator would; needs kubectl."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path

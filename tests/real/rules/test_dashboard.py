@@ -1,7 +1,5 @@
 """The dashboard's queries on what both servers export; needs promtool."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Holds with the real Prometheus: the guide's queries, and whole nights on the embedded cluster."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Checks how `kubectl kustomize` renders the monitoring overlay, alone and in the example of the docs."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

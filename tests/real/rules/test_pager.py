@@ -1,7 +1,5 @@
 """The twin test's pager fires when promtool fires the shipped critical alerts on the same metrics."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from pathlib import Path

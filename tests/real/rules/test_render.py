@@ -1,7 +1,5 @@
 """What `kubectl kustomize` makes of the manifests and their overlays; needs kubectl."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from importlib.metadata import version

@@ -1,7 +1,5 @@
 """One image, one copy of the checkout, one installed package and one control plane for all tests."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Follows the guide's Terraform example with the real OpenTofu or Terraform: ``make e2e-terraform``."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The chart renders what kustomize renders, and each value reaches its place."""
 
-from __future__ import annotations
-
 import base64
 import re
 from pathlib import Path

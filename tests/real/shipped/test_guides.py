@@ -1,7 +1,5 @@
 """Follows both guides in their order, in a cluster where Karpenter would replace a Drifted node at once."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """The chart's ``metacontroller.install`` on a real API server, whose Pods only pretend to run."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

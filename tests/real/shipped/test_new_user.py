@@ -1,7 +1,5 @@
 """From nothing to a rotation and back, by the commands of the docs, with the servers run from the image."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

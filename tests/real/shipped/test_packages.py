@@ -1,7 +1,5 @@
 """Image, Python package and release workflow, without a cluster."""
 
-from __future__ import annotations
-
 import json
 from importlib.metadata import metadata
 from pathlib import Path

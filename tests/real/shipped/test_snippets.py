@@ -3,8 +3,6 @@
 What only an API server can judge is in test_new_user.py.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator

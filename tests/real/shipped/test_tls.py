@@ -1,6 +1,4 @@
-"""The tests of TLS, on the image's Python, OpenSSL and packages, which are newer than those of CI."""
-
-from __future__ import annotations
+"""The tests of TLS, inside the image, which has only a part of the Kubernetes client."""
 
 import shlex
 import sys

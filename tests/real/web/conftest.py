@@ -1,7 +1,5 @@
 """A headless Chromium, and a page in it that may neither fail nor load anything from elsewhere."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator

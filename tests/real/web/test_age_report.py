@@ -1,7 +1,5 @@
 """The HTML of `noderotation report` in a browser. With ``ARGS=--basetemp=FOLDER`` its pictures stay there."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,11 +1,8 @@
 """The layout of the page on a laptop and on a phone, for clusters of many shapes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
-from typing import TypeAlias
 from urllib.parse import urlparse
 from urllib.request import url2pathname
 
@@ -15,7 +12,7 @@ from playwright.sync_api import Page, expect
 from tests.support.forecast.dumps import run
 from tests.support.real.web.fleets import FLEETS
 
-Address: TypeAlias = Callable[[str], str]
+type Address = Callable[[str], str]
 POOL_ROWS = ".fleet tbody tr"
 _OPEN_ALL = "document.querySelectorAll('details').forEach(each => each.open = true)"
 _TOO_WIDE = """() => [...document.querySelectorAll('main :is(h1, h3, p, li, td, tbody th, summary)')]

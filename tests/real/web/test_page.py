@@ -1,7 +1,5 @@
 """The page in a browser. With ``ARGS=--basetemp=FOLDER`` its screenshots stay there."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """What ``status``, ``plan``, ``check``, ``pause``, ``rotate`` and ``sweep`` say about disruption budgets."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

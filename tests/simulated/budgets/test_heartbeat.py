@@ -1,7 +1,5 @@
 """``status`` says first if noderotation has stopped syncing, and claims nothing that it cannot know."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

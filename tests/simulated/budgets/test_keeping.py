@@ -1,7 +1,5 @@
 """The hook server keeps the disruption budgets, on the embedded cluster with Karpenter and Metacontroller."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The hook server and the commands agree on who owns a field of a NodePool."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

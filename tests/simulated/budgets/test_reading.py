@@ -1,7 +1,5 @@
 """How the core reads a NodePool's disruption budgets, and when it calls the NodePool not protected."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any

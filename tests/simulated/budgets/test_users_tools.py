@@ -1,14 +1,12 @@
 """Ordinary commits and tools do not end the protection, on the embedded cluster."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport

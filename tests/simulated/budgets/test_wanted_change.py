@@ -1,7 +1,5 @@
 """What the hook server does to the drift block in each situation, and what is then reported."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """What the commands do with an old node that is kept because a release in mid-move may hide a bad image."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -3,8 +3,6 @@
 The embedded cluster's Karpenter evaluates the printed budgets. It shares no code with the command.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime, timedelta

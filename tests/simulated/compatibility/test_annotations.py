@@ -1,7 +1,5 @@
 """The annotations that operators write, and those that hold a pool back, go on doing what they did."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

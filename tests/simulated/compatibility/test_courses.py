@@ -1,7 +1,5 @@
 """What is in progress during an upgrade ends as it would have ended before, and is reported the same way."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from functools import cache

@@ -1,7 +1,5 @@
 """A wait that a release's eviction webhook stored on a Deployment ends when it would have ended before."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The records and the inventory that a release wrote can be read, and the hook server continues them."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator

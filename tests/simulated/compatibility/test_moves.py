@@ -3,8 +3,6 @@
 The tests assert where the Pods run and which nodes remain, and not the steps that lead there.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from datetime import datetime

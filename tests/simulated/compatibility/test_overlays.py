@@ -1,7 +1,5 @@
 """An overlay that somebody has written after the documentation of a release can be applied later, too."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

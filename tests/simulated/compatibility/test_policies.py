@@ -1,7 +1,5 @@
 """A RotationPolicy that a release took is taken by every later one, and means the same there."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

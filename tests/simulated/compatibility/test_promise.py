@@ -1,7 +1,5 @@
 """The comparison itself: what counts as broken."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

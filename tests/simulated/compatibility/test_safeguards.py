@@ -4,8 +4,6 @@
 Job keeps running or the pull does not end, so code that ignored the stored state would continue too early.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Whoever uses something of a release finds it in every later one, with the same defaults and types."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What the demo is shown on doesn't depend on the terminal of whoever runs the tests."""
 
-from __future__ import annotations
-
 import pytest
 
 

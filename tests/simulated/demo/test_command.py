@@ -1,7 +1,5 @@
 """``noderotation demo``: its flags. What it does is in tests/simulated/demo."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The figures of the comparison, measured on a small history whose answers are known."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """The file of a history: the old one stays until the new one is complete."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

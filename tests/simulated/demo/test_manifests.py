@@ -1,7 +1,5 @@
 """The demo's cluster is one that our own checks find nothing wrong with, and is spelt as installed."""
 
-from __future__ import annotations
-
 import json
 from datetime import datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """With a fault in the software the demo fails, and names what was broken."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,11 +1,9 @@
 """How fast the demo's time passes for the onlooker."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from noderotation.simulator.demo import manifests, pace, schedule
 from noderotation.simulator.demo.pace import Pacer

@@ -1,7 +1,5 @@
 """What the demo reads off the changes: states, times and sentences."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from noderotation.simulator.demo import manifests, schedule

@@ -1,7 +1,5 @@
 """The demo without flags shows the recommended set-up, and ends with the way back."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

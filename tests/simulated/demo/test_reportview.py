@@ -1,7 +1,5 @@
 """What the demo says at its end: for people and for programs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

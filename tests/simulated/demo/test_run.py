@@ -1,7 +1,5 @@
 """The scenario ``faults``, twice with the same seed: for people and for programs, with other hashes each."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import deque

@@ -1,7 +1,5 @@
 """What happens on the way: each fault at its moment, on an object store of its own."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

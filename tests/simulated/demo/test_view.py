@@ -1,7 +1,5 @@
 """How the demo looks: on a terminal, without one, without colours, and in a narrow one."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """The forecast of Karpenter alone is compared with the embedded cluster, on which no policy exists."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """The evictions and the extra node time of a forecast are compared with the embedded cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """What the commands say about the nodes that Karpenter replaces for drift."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import timedelta

@@ -1,9 +1,8 @@
 """The forecast of Karpenter's drift is compared with the embedded cluster, node by node."""
 
-from __future__ import annotations
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from tests.support.scenarios.drifted_fleets import (
     DRAIN,

@@ -1,7 +1,5 @@
 """`history` and `report` against an API server: real records, long lists, and missing CRDs or permissions."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Compares the forecast of the MoveFirst strategy with what the real hooks do on the embedded cluster."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -4,15 +4,13 @@ A copy of the code gets one check of each kind. It then plans and rotates a Node
 due nodes are in different zones and share no workload.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
 import sys
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 import pytest
 
@@ -34,7 +32,7 @@ from tests.support.scenarios.policies import policy, stamp
 from tests.support.scenarios.world import World
 from tests.support.soak.lanes.direct import DirectStage
 
-Starts: TypeAlias = dict[str, float]
+type Starts = dict[str, float]
 """The seconds after which the rotation of each zone's node starts."""
 
 START = "hooks/rotation/checks/may_start/start.py"
@@ -89,11 +87,11 @@ def plan_and_play(name: str) -> dict[str, object]:
 def seen(tmp_path_factory: pytest.TempPathFactory) -> Any:
     last = "    CapacityCheck(annotations_have_room),\n"
     entries = "".join(f"    {kind}Check(added.{check}),\n" for kind, check in ADDED.items())
-    future = "from __future__ import annotations\n"
+    first = "from collections.abc import Callable, Iterable\n"
     edits = (
         Substitution(START, last, last + entries),
         Substitution(
-            START, future, f"{future}from tests.support.forecast import added_checks as added\n"
+            START, first, f"{first}from tests.support.forecast import added_checks as added\n"
         ),
     )
     copy = mutate(Mutant("one check of each kind", "", edits), tmp_path_factory.mktemp("copy"))

@@ -1,7 +1,5 @@
 """``noderotation status``."""
 
-from __future__ import annotations
-
 import json
 import time
 from pathlib import Path

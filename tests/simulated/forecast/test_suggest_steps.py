@@ -3,8 +3,6 @@
 ``make soak`` runs 200 fleets.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -3,8 +3,6 @@
 ``NODEROTATION_SUGGESTIONS=200`` runs that many fleets, and ``100-200`` runs the second half of them.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import replace

@@ -3,8 +3,6 @@
 ``NODEROTATION_FORECASTS=100`` plays that many.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Compares the answer to a what-if with what happens when the embedded cluster gets the change."""
 
-from __future__ import annotations
-
 import json
 from datetime import datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """What the history records about the MoveFirst strategy, with two replicas that get random requests."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """How the histories of several NodePools affect each other over days."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import timedelta

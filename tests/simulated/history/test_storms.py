@@ -3,8 +3,6 @@
 ``NODEROTATION_HISTORY_SEEDS=1-100`` selects other storms. Odd seeds have the MoveFirst strategy.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Callable, Iterator

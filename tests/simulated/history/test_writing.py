@@ -1,7 +1,5 @@
 """What the hook server records on the embedded cluster, with two replicas that get random requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Which nodes a return stops: those of its workload, or the whole NodePool."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

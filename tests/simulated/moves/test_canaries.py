@@ -1,7 +1,5 @@
 """What a rotation shows about a new revision, and what only looks like evidence."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -1,12 +1,10 @@
 """A move that stops because an admission webhook denies its evictions quotes that webhook."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks.cluster import transport
 from tests.support.moves.nights import NEW_IMAGE, evictions, service, with_features

@@ -1,7 +1,5 @@
 """Tests rotations beside a descheduler, which evicts from each cordoned or tainted node."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """A move gets a Deployment past a PDB that allows no eviction, by detaching one of its Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta

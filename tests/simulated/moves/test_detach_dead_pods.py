@@ -1,7 +1,5 @@
 """A repair detaches the dead Pods that a PDB keeps, so that their replacements open it."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER

@@ -1,15 +1,13 @@
 """No crash and no removal leaves a detached Pod behind, and no forgery makes noderotation patch a Pod."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from copy import deepcopy
 from functools import partial
 from itertools import count
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport

@@ -1,13 +1,11 @@
 """Where a detach cannot help, the node is blocked before any attempt, and ``status`` says why."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport

@@ -1,7 +1,5 @@
 """Every wait after a return ends: when its cause is gone, after a week, or when the node runs out of time."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

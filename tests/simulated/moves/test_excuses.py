@@ -1,7 +1,5 @@
 """A new version, an earlier crash, a slow past or a long grace period must not hide a bad node."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

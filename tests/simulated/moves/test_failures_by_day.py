@@ -1,7 +1,5 @@
 """Tests a machine image whose Pods work at night, and fail under the load at 09:00."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

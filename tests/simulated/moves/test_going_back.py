@@ -1,7 +1,5 @@
 """What a move does when a new Pod fails, when it is interrupted, and afterwards."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Both NodePools get an image whose Pods fail under the load at 09:00. At 10:00, the user pins a good one.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Returns that the scheduler or another fault could spoil, and returns that would have no cause."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks import names

@@ -1,7 +1,5 @@
 """A lane whose list of workloads cannot be parsed may be disrupting any workload."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,11 +1,9 @@
 """A Pod that a stopped move has evicted gets back, whichever response of the move's end is lost."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from noderotation.simulator.cluster.errors import HookCallError

@@ -1,13 +1,11 @@
 """A Pod with ``do-not-disrupt`` and ``move-in-window``, which only a move may evict."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import timedelta
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport

@@ -1,7 +1,5 @@
 """Tests applications that exit whenever a rotation moves one of their databases."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Which Pods a move evicts, in which order and how fast, when the new Pods work."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Repairs and relapses between the windows, and the look for a repaired image in a last window."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

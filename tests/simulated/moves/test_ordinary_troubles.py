@@ -1,7 +1,5 @@
 """Ordinary troubles that must not defeat the way back, with Karpenter's default consolidation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta

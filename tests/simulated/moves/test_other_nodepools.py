@@ -1,14 +1,12 @@
 """Tests rotations whose successor is in another NodePool (``surge.successorNodePools``)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 from types import MappingProxyType
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport

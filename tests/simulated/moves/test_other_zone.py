@@ -1,7 +1,5 @@
 """Tests moves whose successor is in another zone, as the recommended policy allows."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks import names

@@ -1,7 +1,5 @@
 """Tests that an empty instance that is slow to shut down delays no other node."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Tests nodes and Pods that work, but need longer to start than the policy's defaults allow."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import datetime, timedelta

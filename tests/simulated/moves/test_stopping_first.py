@@ -1,7 +1,5 @@
 """A Deployment's only Pod stops first if a quota or a lock keeps a second Pod from working."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial

@@ -1,7 +1,5 @@
 """Tests moves in which an evicted Pod stays Terminating until its node is gone, as after a hung unmount."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

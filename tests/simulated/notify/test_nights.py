@@ -1,7 +1,5 @@
 """Which messages the team gets in whole nights, from two hook servers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

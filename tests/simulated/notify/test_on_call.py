@@ -1,7 +1,5 @@
 """``status``, the pages and the notifications begin with the present, in whole nights with trouble."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.commands.screens import row_of

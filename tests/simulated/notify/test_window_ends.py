@@ -1,7 +1,5 @@
 """Which messages the team gets when a hold or a rotation meets the end of a window."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

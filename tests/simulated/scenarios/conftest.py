@@ -1,7 +1,5 @@
 """The fixtures that several scenarios use."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.cluster.reader import ApiReader

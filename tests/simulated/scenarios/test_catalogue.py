@@ -1,7 +1,5 @@
 """The catalogue is whole: every scenario can be told apart, and is told."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

@@ -1,7 +1,5 @@
 """What two histories of one scenario are compared by, and what may differ."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests whole rotations of a node that runs a database's primary. The tests play the operator."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

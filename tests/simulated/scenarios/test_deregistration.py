@@ -1,7 +1,5 @@
 """Tests whole rotations with ``surge.deregistrationDelay`` on the embedded cluster."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from datetime import datetime

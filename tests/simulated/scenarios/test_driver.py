@@ -1,11 +1,8 @@
 """What a driver complains about without being asked, and what it forgives."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
-
-from typing_extensions import override
+from typing import override
 
 from noderotation.simulator.verdict.case import CORDON, OperatorMark
 from noderotation.simulator.verdict.history import Change

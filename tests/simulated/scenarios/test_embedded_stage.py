@@ -1,11 +1,9 @@
 """What a scenario may rely on, on the embedded cluster as on a real one."""
 
-from __future__ import annotations
-
 from datetime import timedelta
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import Api

@@ -1,7 +1,5 @@
 """Which lost placeholder is Kubernetes' own mistake, and what is compared then."""
 
-from __future__ import annotations
-
 from tests.support.scenarios.comparison import Compared, compare, differences, timelines
 from tests.support.scenarios.evicted import TAINT_MANAGER, evicted, never_evicted
 from tests.support.simulator.verdict.histories import (

@@ -1,7 +1,5 @@
 """Pods that a new node doesn't simply take: bound to the old one, in need of a device, or crashing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

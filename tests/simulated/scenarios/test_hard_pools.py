@@ -1,7 +1,5 @@
 """Pools that can bring no node, or another one than they had, and pools that compete: hours of each."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

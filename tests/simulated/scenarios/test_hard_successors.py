@@ -3,8 +3,6 @@
 The conditions, taints and helper Pods are shaped as in the providers' sources.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

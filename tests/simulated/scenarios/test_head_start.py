@@ -1,7 +1,5 @@
 """The Pods of one move do not take the room that the successor of another move has for its own Pods."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests whole rotations of NodePools that run Jobs, with and without the wait for them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 

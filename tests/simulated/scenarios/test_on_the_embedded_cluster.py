@@ -1,7 +1,5 @@
 """The catalogue of scenarios on the embedded cluster: each in a second or two, minutes of its own time."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.scenarios.crowded import Crowded

@@ -1,7 +1,5 @@
 """Tests whole rotations with the pre-pull on the embedded cluster, whose kubelets pull slowly or fail."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from datetime import datetime

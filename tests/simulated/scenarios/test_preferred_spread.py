@@ -1,7 +1,5 @@
 """A rotation keeps Pods apart that prefer to be apart, unless no new node can be had."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The signals on the embedded cluster: as the scenario goes, and with each call made twice."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 

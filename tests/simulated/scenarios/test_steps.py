@@ -1,7 +1,5 @@
 """What a scenario may rely on when it waits for the steps of a rotation."""
 
-from __future__ import annotations
-
 from tests.support.scenarios.driver import RotationDriver, begin
 from tests.support.scenarios.embedded_stage import EmbeddedStage
 from tests.support.scenarios.manifests import NAMESPACE, Shape

@@ -1,7 +1,5 @@
 """Which node too many is forgiven, and how many."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Plays the scenarios of templates that fail on the embedded cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.scenarios.embedded_stage import EmbeddedStage

@@ -1,13 +1,11 @@
 """Several lanes rotate the nodes of one wide Deployment, on good nights and on bad ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from noderotation.simulator.cluster.controller import Pace

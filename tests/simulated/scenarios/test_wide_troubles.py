@@ -1,7 +1,5 @@
 """Lanes that share a Deployment must not make each other's troubles worse."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

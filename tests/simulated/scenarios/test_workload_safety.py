@@ -1,7 +1,5 @@
 """Tests whole rotations that could harm workloads and that last too long for a real control plane."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 from functools import partial

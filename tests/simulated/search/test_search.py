@@ -6,8 +6,6 @@ disturbance (about forty times as many states), and ``NODEROTATION_SEARCH_STATES
 number of states at most; ``NODEROTATION_TRACE`` goes the steps of a trace.json again.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import multiprocessing

@@ -3,8 +3,6 @@
 Each mutant's trace is written as fixtures and gone again, and breaks the same promise there.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Random worlds keep the promises. A test's name has its seed: ``make soak SEEDS=17`` plays that one."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

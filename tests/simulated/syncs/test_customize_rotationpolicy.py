@@ -1,7 +1,5 @@
 """What comes along with each sync of a RotationPolicy: all policies, and the NodePools it selects."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

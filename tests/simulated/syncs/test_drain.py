@@ -1,7 +1,5 @@
 """The graceful drain as a whole on the embedded cluster: webhook, hook, rollout, and the verdict."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from random import Random
 

@@ -1,7 +1,5 @@
 """The servers of the demo, against an embedded cluster."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Iterator

@@ -1,17 +1,14 @@
 """The lanes of a sync share their lists, and a list that reaches its limit has a safe outcome."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
-from typing import Any
+from typing import Any, override
 
 import pytest
 from structlog.testing import capture_logs
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import reader

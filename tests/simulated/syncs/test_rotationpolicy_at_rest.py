@@ -1,7 +1,5 @@
 """The policy hooks behind Metacontroller: what is written, and that it comes to rest."""
 
-from __future__ import annotations
-
 import copy
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """An autoscaler scales down to its PDB's ``minAvailable`` each night, which is when the windows are open."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 

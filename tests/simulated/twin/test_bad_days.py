@@ -1,7 +1,5 @@
 """Shows that the twin's administrator, incidents and rules can reveal a bad day that noderotation worsens."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

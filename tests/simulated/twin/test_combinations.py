@@ -1,7 +1,5 @@
 """Situations in which one fault could hide another. The calendar is that of ``test_situations``."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Measures the outage of single replicas when Karpenter consolidates their node by day."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.checkout import ROOT

@@ -1,7 +1,5 @@
 """The clusters behind the headline figures have the recommended set-up."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.recommended import RECOMMENDED_SPEC

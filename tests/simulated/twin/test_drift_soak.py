@@ -4,8 +4,6 @@ Three apps with two replicas each fill six nodes. The image arrives on Monday at
 every night from 01:00 to 05:00.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta

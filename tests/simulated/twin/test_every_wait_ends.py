@@ -3,8 +3,6 @@
 ``docs/reference/safety.md`` states the bound. ``NODEROTATION_SEEDS=17`` or ``1-50`` selects other clusters.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from datetime import timedelta

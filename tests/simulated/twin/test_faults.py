@@ -4,8 +4,6 @@ Unless a test says otherwise, there is a window every night from 01:00 to 05:00.
 Monday afternoon, become due before Thursday's window, and expire on Friday afternoon.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

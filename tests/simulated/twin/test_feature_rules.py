@@ -1,7 +1,5 @@
 """Runs clusters with the features that have rules of their own, and shows that those rules notice harm."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

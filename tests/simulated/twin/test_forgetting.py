@@ -1,7 +1,5 @@
 """What the hook server remembers between two syncs saves reads, and at most delays a start or a repair."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from contextlib import contextmanager
 from datetime import datetime, timedelta

@@ -3,8 +3,6 @@
 Nobody runs a command. There is a window every night from 01:00 to 05:00.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta

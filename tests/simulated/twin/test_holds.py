@@ -1,7 +1,5 @@
 """Holds that begin or end in each phase of a rotation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import timedelta
 from itertools import count

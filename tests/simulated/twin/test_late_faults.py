@@ -3,8 +3,6 @@
 The clusters have the timetable of :mod:`tests.simulated.twin.test_faults`.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -1,7 +1,5 @@
 """Pods with ``do-not-disrupt`` and ``move-in-window`` in the recommended set-up, with consolidation."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

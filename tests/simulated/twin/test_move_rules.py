@@ -1,7 +1,5 @@
 """Shows that the twin test sees the evictions of the MoveFirst strategy, and notices harm from them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """One bad image causes one page, which resolves with the pin unless a workload still needs a person."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

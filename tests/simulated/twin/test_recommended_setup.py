@@ -3,8 +3,6 @@
 The workloads arrive on Monday afternoon, and there is a window every night from 01:00 to 05:00.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """Tests the tables of ``make twin``, and its saved results."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import inf
 from pathlib import Path

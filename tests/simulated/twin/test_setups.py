@@ -1,7 +1,5 @@
 """Verifies that the comparison is fair: tuned Karpenter, the administrator, and the large clusters."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

@@ -4,8 +4,6 @@ Unless a test says otherwise, the windows are on Wednesday and Saturday from 01:
 created on Monday at 14:00. They become due in the second week, and expire on the Monday after it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -3,8 +3,6 @@
 There is a window every night from 01:00 to 05:00, and the set-up is the recommended one.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Shows that a controller loses by standing still, and when the administrator is paged and runs a command."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from math import inf

@@ -1,7 +1,5 @@
 """What a user reads in ``status`` while rotations run, fail, and are stopped by hand."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace

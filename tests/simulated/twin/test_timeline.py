@@ -1,7 +1,5 @@
 """Tests which of the NodeClaims that noderotation has deleted count as rotated."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs a few clusters of ``make twin``, and shows that its verdict notices harm."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """One whole night of each strategy, a return and a halt, so that ``make test`` alone shows that they work."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.twin import catalogue, incidents

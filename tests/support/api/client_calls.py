@@ -1,7 +1,5 @@
 """One call of each kind, for what must hold of all of them; they need a Node ``n1``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from hooks.cluster.connection import Connection

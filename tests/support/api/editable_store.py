@@ -4,14 +4,10 @@ Every API call passes the store's own rules. A test's edits pass none, so a test
 such as a recorded object with its resourceVersion, or a Pod that is stuck in Terminating.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from datetime import datetime
-from typing import Final, TypeAlias
+from typing import Final, override
 from urllib.parse import unquote
-
-from typing_extensions import override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.httpapi.targets import Paths, Target
@@ -21,7 +17,7 @@ from noderotation.simulator.cluster.store.kinds import SERVED
 from noderotation.simulator.cluster.store.storage import Collection, Storage, StoreEvent
 from noderotation.simulator.cluster.store.store import ObjectStore
 
-Objects: TypeAlias = dict[str, dict[str, Obj]]
+type Objects = dict[str, dict[str, Obj]]
 """The objects by the plural of their kind, and then by :func:`key_of`."""
 _PATHS: Final = Paths(served_versions(SERVED))
 

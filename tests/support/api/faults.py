@@ -1,7 +1,5 @@
 """What goes wrong while a hook looks at the cluster: calls that fail, and changes in between."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

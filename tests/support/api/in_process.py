@@ -1,14 +1,11 @@
 """Connects the product's API client to an embedded API server in the same process, without a socket."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, override
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 import urllib3
-from typing_extensions import override
 
 from hooks.cluster import transport
 from hooks.cluster.connection import Connection

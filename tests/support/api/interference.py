@@ -1,7 +1,5 @@
 """What may get in the way of a write: somebody else's change, and a missing right."""
 
-from __future__ import annotations
-
 from tests.support.api.standin import Reply, Rule, Seen, StandIn, status_of
 
 

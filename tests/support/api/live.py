@@ -3,17 +3,13 @@
 This module knows no kind and no method of a client, so a new read or write needs no change here.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property, partial
-from typing import Any, Final
-
-from typing_extensions import override
+from typing import Any, Final, override
 
 from hooks.cluster.connection import NO_QUERY, Connection
 from hooks.cluster.drain import DrainApiClient

@@ -4,8 +4,6 @@ The embedded server answers every request that no rule answers first. This modul
 wire: a log of the requests with their headers, scripted replies, delays, and lost connections.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import threading
@@ -13,10 +11,9 @@ from collections.abc import Callable, Iterator, Mapping, MutableMapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Any, Final
+from typing import Any, Final, override
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from typing_extensions import override
 from urllib3 import HTTPHeaderDict
 
 from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request

@@ -1,7 +1,5 @@
 """Objects of a small cluster, as JSON, for the tests of sweeps and commands."""
 
-from __future__ import annotations
-
 from typing import Any
 
 Json = dict[str, Any]

@@ -1,7 +1,5 @@
 """A server that answers every request as the API server answers `/version`."""
 
-from __future__ import annotations
-
 from http.server import BaseHTTPRequestHandler
 
 

@@ -1,7 +1,5 @@
 """The clusters on which the tests run `suggest --apply`, and the refusals that it meets."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

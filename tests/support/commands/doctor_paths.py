@@ -1,7 +1,5 @@
 """The API paths that `doctor` reads, and the metrics that it finds behind them."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 

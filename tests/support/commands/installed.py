@@ -1,7 +1,5 @@
 """An embedded cluster in which Helm has installed noderotation, for the commands that change its set-up."""
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """A NodePool and its policy, for the commands that pause and resume rotations."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from hooks.cluster.responses import Json

@@ -1,7 +1,5 @@
 """A stand-in API server for the commands that talk to a cluster, and a way to run them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

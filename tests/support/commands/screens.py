@@ -1,7 +1,5 @@
 """What every command's default answer must be like: one screen, in the words of the five pages."""
 
-from __future__ import annotations
-
 import re
 
 from hooks.rotation.model.reasons import Reason

@@ -5,8 +5,6 @@ different in an object, and ``clusters`` once more, of a cluster at a moment: al
 (RFC 7386). What a cluster doesn't name isn't there.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from collections import Counter
@@ -14,9 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 Json = dict[str, Any]
 Objects = dict[str, dict[str, Json]]

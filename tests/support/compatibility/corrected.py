@@ -3,8 +3,6 @@
 Clusters are named by release and title. No name is given up here: each is still told where it is true.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from tests.support.api.live import CLAIM, NODE, POD, POOL

@@ -1,7 +1,5 @@
 """What no release may do to a node: the promises about the deletion of a NodeClaim."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from tests.support.api.live import CLAIM, NODE, POD, POOL

@@ -4,8 +4,6 @@ What the Deployment controller does is a simple rule on its status: a new templa
 gets ready, and then the first one goes.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """What the eviction webhook stores on a Deployment, and which evictions today's webhook then denies."""
 
-from __future__ import annotations
-
 import copy
 from datetime import datetime
 from typing import Final

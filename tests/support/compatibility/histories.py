@@ -1,7 +1,5 @@
 """The RotationRecords and the NodeInventory that a release stores, and how today's code continues them."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Callable, Iterator
@@ -9,9 +7,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access

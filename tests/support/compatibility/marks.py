@@ -3,8 +3,6 @@
 Whatever the software calls these marks today: what is stored has the names that stand here.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final

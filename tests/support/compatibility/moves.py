@@ -4,13 +4,9 @@ A release records no course for these clusters, because a later one may judge an
 ``test_moves.py`` asserts their outcomes instead.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks import names
 from hooks.cluster.errors import Refused

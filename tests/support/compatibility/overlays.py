@@ -1,7 +1,5 @@
 """Kustomize overlays of users, as the documentation shows them, held against the manifests of today."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What a RotationPolicy means: what the commands say of it, and what the hook does under it."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The program as its users call it."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -4,8 +4,6 @@ Of members (of JSON objects) and of lists of texts there may be more today, but 
 something may be less strict, or gone. All else must be the same.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -5,8 +5,6 @@ released, after ``make test``; look at the difference to the release before, and
 been released is never written anew.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable, Mapping

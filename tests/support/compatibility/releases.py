@@ -1,7 +1,5 @@
 """The releases whose promises are kept: a folder each, written by :mod:`.record`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Final

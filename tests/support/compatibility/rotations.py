@@ -1,7 +1,5 @@
 """A pool goes on from what is stored on a cluster, by the hook as it is today, until it is at rest."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Mapping

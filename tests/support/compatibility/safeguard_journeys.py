@@ -1,14 +1,10 @@
 """The journeys whose states a release records in ``safeguards.json``."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Callable
 from functools import partial
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks import names
 from hooks.cluster.errors import ClusterError, Refused, Unavailable

@@ -1,14 +1,10 @@
 """What a release stores beside the state of a plain rotation, such as a halt, and how that continues."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from tests.support.api.live import POD
 from tests.support.compatibility.clusters import Cluster, Json, Objects

@@ -1,7 +1,5 @@
 """What a release stores on a cluster: every state of a rotation, and of a Deployment that is waited for."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

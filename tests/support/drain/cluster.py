@@ -5,8 +5,6 @@ value that the core sees, changed under a resourceVersion; ReplicaSets and Pods 
 as Kubernetes v1.36.3 does it (``rolling.go``) with maxSurge 1 and maxUnavailable 0.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from itertools import count

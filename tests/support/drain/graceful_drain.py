@@ -1,7 +1,5 @@
 """Installs the graceful drain on an embedded cluster."""
 
-from __future__ import annotations
-
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app
 from noderotation.simulator.demo import installation

@@ -4,8 +4,6 @@ What :mod:`hooks.admission` and :mod:`hooks.sync` do with the core, without byte
 a look shows it. The webhook's memory is the real one.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import Final
 

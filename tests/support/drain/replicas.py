@@ -1,7 +1,5 @@
 """A Deployment with several Pods, whose evictions each reach a newly started webhook."""
 
-from __future__ import annotations
-
 import json
 import math
 from datetime import timedelta

@@ -4,8 +4,6 @@ Owns what a test may do there: drain Nodes as evictors do, kill a server and sta
 what the software wrote. All of it happens on the cluster's clock.
 """
 
-from __future__ import annotations
-
 import secrets
 from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """A ready singleton and its owners, to be varied with :func:`dataclasses.replace`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final

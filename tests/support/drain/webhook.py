@@ -1,7 +1,5 @@
 """The application of the webhook, asked without a network in between."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Each check applies only to the NodePool that is named after its kind.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from hooks import names

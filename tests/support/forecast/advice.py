@@ -1,7 +1,5 @@
 """Varies the template of a NodePool, and reads the advice that the commands give for it."""
 
-from __future__ import annotations
-
 import json
 
 from tests.support.forecast.dumps import Object, run

@@ -1,7 +1,5 @@
 """Reads the expiry of a simulated node, and advances the clock."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Any
 

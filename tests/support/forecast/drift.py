@@ -1,7 +1,5 @@
 """Builds dumps with Drifted nodes, and reads the forecast of Karpenter's drains."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.support.forecast.dumps import Object, at, node, pod, run

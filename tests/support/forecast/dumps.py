@@ -1,10 +1,8 @@
 """Small clusters as kubectl would dump them, and the commands run on them."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 from click.testing import CliRunner, Result
 
@@ -13,7 +11,7 @@ from hooks.rotation.model.durations import format_timestamp, parse_duration
 from noderotation.commands.main import group
 from tests.support.checkout import ROOT
 
-Object: TypeAlias = dict[str, Any]
+type Object = dict[str, Any]
 NOW = datetime(2026, 11, 2, tzinfo=UTC)
 """The beginning of a Monday."""
 EXAMPLE = ROOT / "examples" / "trouble"

@@ -1,7 +1,5 @@
 """Builds dumps with workloads in trouble, and reads the first screen of an answer."""
 
-from __future__ import annotations
-
 from tests.support.forecast.dumps import Object, budget, pod, run
 
 

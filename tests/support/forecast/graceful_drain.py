@@ -1,7 +1,5 @@
 """The objects by which the forecast recognizes an installed graceful drain."""
 
-from __future__ import annotations
-
 WEBHOOK = {
     "apiVersion": "admissionregistration.k8s.io/v1",
     "kind": "ValidatingWebhookConfiguration",

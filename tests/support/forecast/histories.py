@@ -1,7 +1,5 @@
 """Stored histories as kubectl would dump them. Times are given as durations before NOW."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any

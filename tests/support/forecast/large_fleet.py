@@ -13,8 +13,6 @@ them. ``python -m tests.support.forecast.large_fleet`` prints the dump.
 | system | 6 | a static NodePool |
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Rotates a simulated NodePool with MoveFirst, to compare it with its forecast."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.support.scenarios.apps import Apps

@@ -1,7 +1,5 @@
 """Builds dumps with the MoveFirst strategy, in each state of a move."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds the outages of a simulated run, to compare them with the forecast."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Builds stored objects and the manifests that change them, and runs a command on both."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A database that blocks every drain, but allows a move in a window."""
 
-from __future__ import annotations
-
 from hooks import names
 from tests.support.forecast.dumps import Object
 from tests.support.forecast.moves import pods

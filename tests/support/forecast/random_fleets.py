@@ -1,7 +1,5 @@
 """Draws random clusters for `suggest`, and follows the steps that it advises."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,15 +1,12 @@
 """A plain model of the calendar and of ``ageThreshold: calendar``. It shares no logic with the product."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, time, timedelta
-from typing import TypeAlias
 from zoneinfo import ZoneInfo
 
 from hooks.rotation.model.policy import Policy
 
-Span: TypeAlias = tuple[datetime, datetime]
+type Span = tuple[datetime, datetime]
 MINUTE = timedelta(minutes=1)
 
 

@@ -1,7 +1,5 @@
 """Builds dumps with blocked nodes, verifications and halts, and reads the answers about them."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Serves the objects of a dump from the embedded API server, and runs commands against that server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -3,8 +3,6 @@
 All times are whole seconds from the start of the forecast.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 

@@ -1,7 +1,5 @@
 """Runs `status` on a dump."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Builds NodePools for `suggest`, and reads the policies that it writes."""
 
-from __future__ import annotations
-
 import json
 from random import Random
 from typing import Any

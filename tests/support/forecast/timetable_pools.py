@@ -1,7 +1,5 @@
 """Draws random NodePools and windows, for the comparisons with a plain model."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

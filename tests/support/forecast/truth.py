@@ -1,7 +1,5 @@
 """Compares a plan with what the same cluster does when it is simulated."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from itertools import zip_longest
 

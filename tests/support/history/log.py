@@ -1,7 +1,5 @@
 """The history logs its bugs instead of raising them, so each test checks the log."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Iterator
 

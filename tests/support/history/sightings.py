@@ -1,7 +1,5 @@
 """Builds what a sync has seen of a NodePool, for the tests of the ledger."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 from hooks.rotation.model.nodepool import Pool

@@ -1,12 +1,9 @@
 """An embedded cluster with two replicas that write the history, and the faults that concern the history."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-
-from typing_extensions import override
+from typing import override
 
 from hooks import names
 from hooks.cluster import transport

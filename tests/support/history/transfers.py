@@ -1,13 +1,10 @@
 """Checks of what the history sends and receives. They run on the embedded and on the real API server."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from typing import Final
+from typing import Final, override
 
 import pytest
-from typing_extensions import override
 
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import Conflict, Refused, Unavailable

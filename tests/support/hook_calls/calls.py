@@ -1,16 +1,13 @@
 """How the hooks are called, and what is told of a call: all that the fixtures know of their interface."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Protocol
+from typing import Any, Protocol, override
 
 from structlog.testing import capture_logs
-from typing_extensions import override
 
 from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import ClusterError

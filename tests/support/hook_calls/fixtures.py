@@ -4,8 +4,6 @@
 (the path of its file will do, too); with ``live`` or ``expected`` after it that instead.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

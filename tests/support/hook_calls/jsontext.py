@@ -1,7 +1,5 @@
 """Writes JSON for people: what fits into a line stands in one, and only what doesn't is broken up."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -7,8 +7,6 @@
   object instead of a list. With ``times`` a text is repeated.
 """
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

@@ -3,8 +3,6 @@
 What a fixture leaves out is as in ``usual.json`` of its hook; tests/fixtures/README.md tells how.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

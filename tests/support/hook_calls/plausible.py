@@ -3,8 +3,6 @@
 Each check has a name; a case that breaks one on purpose lists it (and then must really break it).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from datetime import datetime

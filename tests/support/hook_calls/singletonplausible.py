@@ -1,7 +1,5 @@
 """Whether a fixture of the graceful drain shows a world that could exist."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Final
@@ -91,6 +89,6 @@ def implausible(world: World) -> set[str]:
         try:
             if not holds(world):
                 refused.add(name)
-        except (KeyError, TypeError, AttributeError):
+        except KeyError, TypeError, AttributeError:
             refused.add(name)
     return refused

@@ -1,7 +1,5 @@
 """What requests show of the API server, and what there is once a fixture's patches are applied."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hooks import names

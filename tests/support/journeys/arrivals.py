@@ -3,8 +3,6 @@
 Also owns the named ways in which an end may differ by design; each says where that is written.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping

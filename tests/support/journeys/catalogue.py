@@ -4,8 +4,6 @@ Each is a rotation with the trouble that leads to some row, and goes on to rest.
 what an overlapping pass of before left, the happening is named so.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks import names

@@ -4,11 +4,8 @@ A small number picks among the objects that a step could act on, and a step that
 How Karpenter, the scheduler and the kubelets make a move is in :mod:`tests.support.journeys.surroundings`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from typing import TypeAlias
 
 from hooks import names
 from tests.support.api.live import CLAIM, NODE, POD, Json
@@ -187,7 +184,7 @@ class Around:
         self.cluster.now = later.strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-Step: TypeAlias = Callable[[Around, int], None]
+type Step = Callable[[Around, int], None]
 HELPFUL: tuple[Step, ...] = (
     Around.bring, Around.bind, Around.start, Around.register, Around.bury, Around.finish,
 )  # fmt: skip

@@ -4,8 +4,6 @@ Each is a condition of the cluster, or a change of it. Leaves their order to
 :mod:`tests.support.journeys.catalogue`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from typing import Final

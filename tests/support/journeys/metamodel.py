@@ -5,16 +5,12 @@ cache, and only if something changes (a conflict ends it silently); then attachm
 deleted, those newly listed created, existing ones never changed.
 """
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from types import MappingProxyType
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from hooks import names
 from noderotation.simulator.cluster.store.identity import copied

@@ -6,8 +6,6 @@ mishaps that strike at one write of one pass. Leaves the rules of the surroundin
 :mod:`tests.support.journeys.catalogue`.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import math

@@ -4,13 +4,9 @@ Most of them interrupt a move at the moment when it has the most to undo: the ol
 successor is tainted, and the graceful drain is restarting a Deployment or a Pod has failed.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
-from typing import Final, NamedTuple
-
-from typing_extensions import override
+from typing import Final, NamedTuple, override
 
 from hooks import names
 from hooks.rotation.model.reasons import Reason

@@ -1,13 +1,11 @@
 """The surroundings of a move: controllers that replace evicted Pods, and the graceful drain's rollouts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import datetime
+from typing import override
 
 from structlog.testing import capture_logs
-from typing_extensions import override
 
 from hooks.sync.deployment import DeploymentSync
 from tests.support.api.live import DEPLOYMENT, NODE, POD, Json

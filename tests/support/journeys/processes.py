@@ -3,11 +3,8 @@
 Leaves to :mod:`tests.support.journeys.mishaps` when a process begins and dies.
 """
 
-from __future__ import annotations
-
 from collections import Counter
-
-from typing_extensions import override
+from typing import override
 
 from hooks.cluster.events import EventCache
 from hooks.telemetry.metrics import Metrics

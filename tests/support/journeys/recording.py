@@ -4,12 +4,8 @@ The points at which a fault can strike come from here: from what the real decisi
 the calls that really went out, never from a list.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks import names
 from hooks.cluster.lists import SharedLists

@@ -4,8 +4,6 @@ Their Pods have a Ready condition and a ReplicaSet, so their rotations are verif
 short times, because a NodePool that verifies a rotation is synced every few seconds.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any, Final

@@ -4,15 +4,11 @@ Owns the points: one before and one after each write of the hook's client, and o
 application of an answer. What happens there is for :mod:`tests.support.journeys.mishaps` to say.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http import HTTPStatus
-from typing import TypeVar
-
-from typing_extensions import override
+from typing import override
 
 from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import AlreadyExists, TooManyRequests
@@ -24,8 +20,6 @@ from tests.support.hook_calls.calls import settings_from
 from tests.support.journeys.metamodel import Cluster
 from tests.support.objects.rollouts import DRAIN_CONTROLLERS
 from tests.support.objects.world import template
-
-T = TypeVar("T")
 
 CLIENT = (
     "patch nodeclaims",
@@ -75,7 +69,7 @@ class Stage(Cluster):
         other.evicted = self.evicted
         return other
 
-    def _through(self, kind: str, name: str, write: Callable[[], T]) -> T:
+    def _through[T](self, kind: str, name: str, write: Callable[[], T]) -> T:
         self.at(BEFORE, kind, name)
         done = write()
         self.at(AFTER, kind, name)
@@ -88,7 +82,7 @@ class Stage(Cluster):
         try:
             with super().writing(verb, name, logged):
                 yield
-        except (AlreadyExists, TooManyRequests):
+        except AlreadyExists, TooManyRequests:
             # An Event that is there already and an eviction that is denied are no failures to the client.
             self.at(AFTER, verb, name)
             raise

@@ -1,14 +1,10 @@
 """Runs a move one sync at a time, and verifies after each sync that the move has kept its way back."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Iterator
 from datetime import timedelta
 from functools import cache
-from typing import Final, NamedTuple
-
-from typing_extensions import override
+from typing import Final, NamedTuple, override
 
 from hooks import names
 from tests.support.api.live import CLAIM, NODE, POD, Json

@@ -4,8 +4,6 @@ In ``act`` the rules respond to what there is, so the same cluster is followed b
 many syncs it took to get there. :mod:`tests.support.journeys.chances` makes the same moves at random instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime, timedelta
 

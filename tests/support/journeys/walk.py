@@ -4,8 +4,6 @@ The promises are those of docs/development/promises.md, judged here in words of 
 a mistake in the software's predicates is not repeated by the test.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable, Mapping
@@ -147,7 +145,7 @@ class Walk:
         with capture_logs() as lines:
             try:
                 body = self.hook(json.dumps(request).encode(), deadline=0.0)
-            except (ClusterError, Died):
+            except ClusterError, Died:
                 body = None
         self._count(request, lines)
         anchored = self.cluster.notes().get(names.ACTIVE_ROTATION)

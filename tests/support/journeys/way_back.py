@@ -4,8 +4,6 @@ The crash points and the search both judge by these rules. They read only the ob
 cannot repeat a mistake in noderotation's own verdict.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Deployments whose PodDisruptionBudget allows no eviction, and what the history shows about their Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

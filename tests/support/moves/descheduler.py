@@ -1,7 +1,5 @@
 """Plays the descheduler's plugin RemovePodsViolatingNodeTaints, as its Helm chart configures it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from datetime import timedelta

@@ -4,8 +4,6 @@ The workloads arrive at midnight on Monday. Their nodes are made due at 00:30, a
 night from 01:00 to 05:00.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The everyday events that meet a move: releases, restarts, pauses and missing images."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from functools import partial
 

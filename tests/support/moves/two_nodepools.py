@@ -3,8 +3,6 @@
 The workloads begin in the twin's NodePool. At 00:15, a spot NodePool with a higher weight appears.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Breaks the image of a workload, and finds out whether the wait for it pages."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

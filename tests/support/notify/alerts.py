@@ -1,7 +1,5 @@
 """Plays a night in which an alert fires at set times of the simulated clock."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -1,15 +1,11 @@
 """Plays a cluster of the twin test with two hook servers, which get the syncs in turn."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from functools import partial
 from itertools import count
 from pathlib import Path
-from typing import NamedTuple
-
-from typing_extensions import override
+from typing import NamedTuple, override
 
 from hooks import names
 from noderotation.simulator.cluster.metacontroller.webhook import Reply

@@ -3,8 +3,6 @@
 The workloads arrive at midnight on Monday, and there is a window every night from 01:00 to 05:00.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Builds worlds whose nodes run Jobs, under a policy with ``spec.jobs``."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from hooks import names

@@ -1,7 +1,5 @@
 """Builds NodePools with a rotation in one of their lanes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Builds rotations with ``surge.deregistrationDelay``, and the Services around them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

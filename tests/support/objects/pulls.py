@@ -1,7 +1,5 @@
 """Builds rotations with a pre-pull, and reads their Pods, records and Events."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Builds a Deployment with one replica, which the graceful drain restarts instead of letting its Pod go."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks import names

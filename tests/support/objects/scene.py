@@ -4,8 +4,6 @@ Each stage is what the cluster holds after the passes before it; every
 function gives a fresh world. Times: the attempt began at STARTED, the delete was decided at DECIDED.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

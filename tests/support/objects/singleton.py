@@ -4,8 +4,6 @@ The review, the Deployment and the controller are recorded ones, managedFields o
 each builder changes only what its arguments say. The ReplicaSet and the Pod are made to match.
 """
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

@@ -3,13 +3,9 @@
 The Pods of :func:`tests.support.objects.world.workload` have no ReplicaSet, so no rotation verifies them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
-from typing import Final
-
-from typing_extensions import override
+from typing import Final, override
 
 from hooks import names
 from tests.support.api.live import Json

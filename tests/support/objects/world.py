@@ -5,8 +5,6 @@ only what its arguments say. A :class:`World` is a cluster; it makes the request
 would send of it (or of an older view of it) and the live objects beside it.
 """
 
-from __future__ import annotations
-
 import json
 import uuid
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ every refusal names, the second who of the API server's checks refuses it: ``sch
 by the hooks.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path

@@ -4,8 +4,6 @@ Byte for byte what was on the wire, kept compressed. The requests are the norm; 
 came from a stub.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from functools import lru_cache

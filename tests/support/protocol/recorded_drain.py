@@ -4,8 +4,6 @@ Byte for byte what was on the wire; the rollout is kept compressed. The requests
 answers came from stubs.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Runs the real Prometheus on loopback, with a scrape target that a test controls."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

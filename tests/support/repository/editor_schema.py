@@ -4,8 +4,6 @@ The schema uses draft 7, which both yaml-language-server and kubeconform support
 kubeconform's pattern ``{{.ResourceKind}}_{{.ResourceAPIVersion}}.json``.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The kinds of object that each rotation Event can be about, according to docs/reference/reasons.md."""
 
-from __future__ import annotations
-
 from hooks import names
 from hooks.rotation.model.codes import Code
 from tests.support.repository.pages import section

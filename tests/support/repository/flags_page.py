@@ -1,7 +1,5 @@
 """Generates docs/reference/flags.md from the commands' help and the servers' settings."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections import defaultdict
@@ -47,7 +45,7 @@ def generate() -> str:
         parts += [f"## `{name}`\n", _description(name)]
         if own := [row for row in rows if row not in shared]:
             parts.append(table(("Flag", "Effect"), own))
-    settings = map(_setting, OPTIONS, options_of(Only.EVICTION))
+    settings = map(_setting, OPTIONS, options_of(Only.EVICTION), strict=True)
     return "\n".join([*parts, _SETTINGS, table(("Variable", "Default", "Meaning"), settings)])
 
 

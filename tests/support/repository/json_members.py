@@ -5,8 +5,6 @@ variables and calls. A comment above a key describes that member. A test compare
 output, so a way of building JSON that the reader cannot follow does not go unnoticed.
 """
 
-from __future__ import annotations
-
 import ast
 import importlib
 import inspect
@@ -87,7 +85,7 @@ class _Scope:
     def read(self, node: ast.expr | None) -> Member:
         match node:
             case ast.Dict():
-                return merged(map(self._entry, node.keys, node.values))
+                return merged(map(self._entry, node.keys, node.values, strict=True))
             case ast.DictComp():
                 return self._comprehension(node)
             case ast.List() | ast.ListComp():

@@ -1,7 +1,5 @@
 """Generates docs/reference/json.md from the code that builds each command's JSON output."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from noderotation.commands.main import COMMANDS

@@ -1,7 +1,5 @@
 """The manifests as their files have them: before kustomize, so that no test of them needs kubectl."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Generates the tables of the metrics and the alerts in docs/reference/observability.md."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

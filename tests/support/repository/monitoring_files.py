@@ -1,7 +1,5 @@
 """Loads the alerts, the recording rules and the dashboard's queries from the monitoring overlay."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The text of every documentation page, and helpers that find its parts."""
 
-from __future__ import annotations
-
 import re
 
 from tests.support.checkout import ROOT

@@ -3,8 +3,6 @@
 That they are queries at all is for promtool to say (tests/real/rules).
 """
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 The manual can say more than the commands do. The generator keeps what follows ``<br>`` in a reason's row.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

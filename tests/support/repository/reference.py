@@ -1,7 +1,5 @@
 """Generates the reference pages that follow from the code (``make reference``)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from tests.support.checkout import ROOT

@@ -1,7 +1,5 @@
 """A NodePool whose node is due, and one change for each check that then blocks the start."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Takes the decision of a sync from a request, with a reader that answers or refuses."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, datetime

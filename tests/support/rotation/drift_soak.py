@@ -1,7 +1,5 @@
 """Builds Drifted and new nodes under a policy with `drift.soak`."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

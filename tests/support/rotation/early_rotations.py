@@ -1,7 +1,5 @@
 """Runs syncs at chosen times of a week, and reads which nodes they rotate early."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hooks.rotation.checks.may_start.candidate import Situation

@@ -1,7 +1,5 @@
 """Builds a workload whose move went back."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from hooks.rotation.model.moves import FailedWorkload, Return

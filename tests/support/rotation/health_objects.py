@@ -1,7 +1,5 @@
 """Builds Pods and NodeClaims as literals, and serves them to the code that reads workload health."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The kinds of write that the tests of crashes interrupt, and whether they interrupt every one."""
 
-from __future__ import annotations
-
 import os
 
 EVERY = os.environ.get("NODEROTATION_CRASH_POINTS") == "all"

@@ -1,7 +1,5 @@
 """A rotation that is about to delete its node, as the guards read it from the API server."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 

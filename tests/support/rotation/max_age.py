@@ -1,7 +1,5 @@
 """Builds NodePools with old nodes, under a policy with `maxAge`."""
 
-from __future__ import annotations
-
 import json
 
 from tests.support.forecast.dumps import Object, budget, node, pod, policy, pool, run

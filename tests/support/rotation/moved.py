@@ -1,7 +1,5 @@
 """Builds watched rotations, and the Pods that they have moved."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Builds the inputs of the rotation core for tests that need only a few of their fields."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 

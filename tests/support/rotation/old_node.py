@@ -1,7 +1,5 @@
 """A node with its Pods, NodePool and policy, from which the tests build a placeholder."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import UTC, datetime
 

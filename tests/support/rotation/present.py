@@ -1,7 +1,5 @@
 """Builds a rotation from a good image to a bad one, for the tests of what is down now."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload

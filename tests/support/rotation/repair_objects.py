@@ -1,7 +1,5 @@
 """Builds a NodePool whose node ``new`` has become Drifted 20 minutes ago, and the Pods that fail there."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta

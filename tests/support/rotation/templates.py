@@ -1,7 +1,5 @@
 """Builds a NodePool from the requirements of its template."""
 
-from __future__ import annotations
-
 from hooks import names
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.selectors import Requirement

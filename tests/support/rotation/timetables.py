@@ -1,7 +1,5 @@
 """Builds windows, exclusions and NodeClaims, for the tests of when a node is due."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Builds what a sync knows about a NodePool, for the tests of single steps."""
 
-from __future__ import annotations
-
 from hooks.rotation.context import View
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim

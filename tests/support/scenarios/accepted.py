@@ -5,8 +5,6 @@ scenario, and the point up to which histories are compared when a race was lost.
 to be the same. Told in docs/development/testing.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
@@ -109,7 +107,7 @@ def comparable(
     if None in ends:
         # None followed on either, or on one only, which is a difference.
         return whole, None
-    return whole, Comparable(*map(_until, whole, ends))
+    return whole, Comparable(*map(_until, whole, ends, strict=True))
 
 
 def _begun(changes: Sequence[Change], pool: str, number: int) -> int | None:

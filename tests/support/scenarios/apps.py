@@ -1,12 +1,9 @@
 """Builds pools that run several Deployments or StatefulSets, with each Pod on a node of its own."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
-
-from typing_extensions import override
+from typing import override
 
 from noderotation.simulator.verdict.history import replay
 from noderotation.simulator.verdict.lifecycle import placeholder_leaves_with_the_delete

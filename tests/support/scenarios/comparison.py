@@ -6,8 +6,6 @@ rotation the order of its milestones. Facts that come true in one write on one o
 the other are put in a fixed order, so that only a true difference of order shows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain

@@ -3,13 +3,10 @@
 There Karpenter never brings a node too many by itself, as nothing falls between two writes of a pass.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-
-from typing_extensions import override
+from typing import override
 
 from noderotation.simulator.verdict.queries import STATE, annotation
 from tests.support.scenarios.interposer import Rule, Sent

@@ -1,7 +1,5 @@
 """Plays the operator of a database, which labels its primary and protects that Pod with a PDB."""
 
-from __future__ import annotations
-
 from tests.support.scenarios.apps import budget_over
 from tests.support.scenarios.manifests import NAMESPACE
 from tests.support.scenarios.stage import Object, Stage

@@ -1,7 +1,5 @@
 """Pods that die on a bad template, and are healed by eviction. Both clusters can play these scenarios."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Random fleets with Drifted nodes, and the comparison of their forecast with what Karpenter then does."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timedelta
 from random import Random

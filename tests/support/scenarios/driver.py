@@ -5,8 +5,6 @@ for their steps to :mod:`.steps`, and the judgement of whole histories to
 :mod:`noderotation.simulator.verdict`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import Any

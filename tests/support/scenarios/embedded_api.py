@@ -3,8 +3,6 @@
 Owns the administrator's calls: straight on the store, in no time.
 """
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.store import kinds
 from noderotation.simulator.cluster.store.deletion import BACKGROUND, FOREGROUND

@@ -4,8 +4,6 @@ Owns its lives: each has an API server of its own. Leaves the hook server itself
 :mod:`noderotation.simulator.hookserver`.
 """
 
-from __future__ import annotations
-
 import secrets
 from dataclasses import dataclass, field
 from datetime import timedelta

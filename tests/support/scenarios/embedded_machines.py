@@ -3,8 +3,6 @@
 Owns being like KWOK's on the real control plane.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -5,8 +5,6 @@ scenario waits. The hook server is the true application, the calls between all p
 Leaves the cluster itself to :mod:`noderotation.simulator.cluster`.
 """
 
-from __future__ import annotations
-
 import base64
 import tempfile
 import threading

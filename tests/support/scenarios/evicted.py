@@ -7,8 +7,6 @@ the Pod before it hears of that, it deletes the Pod by a taint that isn't there 
 pass creates it again, and it is bound at once. Seen on a busy real plane.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from noderotation.simulator.verdict.history import Change, Moment, Object, replay

@@ -1,7 +1,5 @@
 """Makes Pods slow or unhealthy, and makes nodes bad or Drifted, in the same way on both clusters."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 

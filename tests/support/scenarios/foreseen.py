@@ -1,7 +1,5 @@
 """A plan made from a dump of a stage, to be held against what then happens there."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime

@@ -1,11 +1,7 @@
 """A stage on which pools and their work are set up in a line each, and hours go by."""
 
-from __future__ import annotations
-
 from datetime import timedelta
-from typing import Self
-
-from typing_extensions import override
+from typing import Self, override
 
 from noderotation.forecast.model.engine.simulated_node import Assumptions
 from tests.support.scenarios.foreseen import foresee, happened, planned

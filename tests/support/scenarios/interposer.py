@@ -5,8 +5,6 @@ once it has been carried out and before the hook server hears of it; and losing 
 writes of one pass are milliseconds apart: no other way hits the gap every time.
 """
 
-from __future__ import annotations
-
 import re
 import threading
 from collections.abc import Callable, Iterator
@@ -15,10 +13,9 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Self, TypeAlias
+from typing import Self, override
 
 import urllib3
-from typing_extensions import override
 
 POLL = 0.02
 """Seconds until the end of it is noticed."""
@@ -41,8 +38,8 @@ class Sent:
         return self.path.partition("?")[0].rpartition("/")[2]
 
 
-Action: TypeAlias = Callable[[Sent], None]
-Target: TypeAlias = str | Callable[[Sent], str | None]
+type Action = Callable[[Sent], None]
+type Target = str | Callable[[Sent], str | None]
 """The URL of the server that is meant; None for nobody."""
 
 
@@ -200,7 +197,7 @@ class _Forwarder(BaseHTTPRequestHandler):
     def handle(self) -> None:
         try:
             super().handle()
-        except (OSError, urllib3.exceptions.HTTPError):
+        except OSError, urllib3.exceptions.HTTPError:
             # The caller died, or was killed by a rule; or whom it asks isn't there.
             self.close_connection = True
 

@@ -1,7 +1,5 @@
 """A steady stream of Jobs in one NodePool, and what became of their Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

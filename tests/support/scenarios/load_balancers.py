@@ -1,7 +1,5 @@
 """Builds Services, and reads from the history when Nodes were out of their load balancers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from noderotation.simulator.verdict.history import Change

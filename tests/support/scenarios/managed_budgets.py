@@ -1,13 +1,9 @@
 """An embedded cluster with the recommended policy, whose API server can refuse or undo a NodePool patch."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from hooks import names
 from hooks.cluster import transport

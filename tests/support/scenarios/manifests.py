@@ -3,8 +3,6 @@
 Owns how they are spelt. Leaves what happens to them to :mod:`.world`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Builds NodePools whose fields belong to the tools that have applied them."""
 
-from __future__ import annotations
-
 from hooks import names
 from tests.support.forecast.dumps import Object
 from tests.support.hook_calls.mergepatch import merged

@@ -4,8 +4,6 @@ Owns how they are spelt: without a word on it, one that lets its pool be rotated
 node right after the other.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from tests.support.scenarios.stage import Object

@@ -1,7 +1,5 @@
 """The recommended set-up, and Karpenter's default consolidation, for tests on a real control plane."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy

@@ -4,19 +4,16 @@ Owns what a runner has to know of a scenario beside its code. The scenarios them
 functions in ``catalogue/``; whoever wants them asks :func:`scenarios`.
 """
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
-from typing import TypeAlias
 
 from tests.support.scenarios import catalogue
 from tests.support.scenarios.stage import Stage
 
-Play: TypeAlias = Callable[[Stage], None]
+type Play = Callable[[Stage], None]
 
 
 class Beside(Enum):

@@ -3,8 +3,6 @@
 Owns which they are and what they are about.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from noderotation.simulator.verdict.history import Change

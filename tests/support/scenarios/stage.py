@@ -5,18 +5,16 @@ and a proxy between the hook server and the API server. The real control plane's
 ``tests/support/real/e2e/stage.py``, the embedded cluster's in ``embedded_stage.py``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from noderotation.simulator.verdict.history import Change
 from tests.support.scenarios.interposer import Rule, Sent
 
-Object: TypeAlias = dict[str, Any]
+type Object = dict[str, Any]
 LONGEST = 300.0
 """Seconds for one wait: far more than anything takes, also where the pace is slow."""
 

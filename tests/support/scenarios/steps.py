@@ -4,8 +4,6 @@ Owns what is looked for in the history of one world's pool. Leaves to :mod:`.dri
 and what is left when all is over.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from noderotation.simulator.verdict.history import Change

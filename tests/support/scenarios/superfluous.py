@@ -7,8 +7,6 @@ or somebody deletes, while its placeholder waits: that goes a pass later. What c
 a fault.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Self

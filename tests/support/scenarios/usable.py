@@ -1,7 +1,5 @@
 """Whether a successor was one, as the embedded scheduler judges a history of either cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from noderotation.simulator.cluster.objects import name_of

@@ -1,7 +1,5 @@
 """New templates that fail, at once or after their rotations. Both clusters can play these scenarios."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 

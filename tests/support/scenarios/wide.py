@@ -1,7 +1,5 @@
 """A Deployment with Pods on every node, which several lanes move at once. Both clusters can play this."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from noderotation.simulator.verdict.history import Change, replay

@@ -1,7 +1,5 @@
 """A night in which several moves share one Deployment."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

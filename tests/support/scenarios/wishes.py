@@ -1,7 +1,5 @@
 """What Pods wish of their nodes, as parts of a Pod's spec."""
 
-from __future__ import annotations
-
 from tests.support.scenarios.stage import Object
 
 HOST = "kubernetes.io/hostname"

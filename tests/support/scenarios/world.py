@@ -5,8 +5,6 @@ Each node has room for one workload Pod beside the DaemonSet's: a placeholder ca
 that is there already.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Protocol
 

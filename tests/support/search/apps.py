@@ -4,8 +4,6 @@ Only the beginnings about workload safety and moves have such workloads, in ``St
 a Pod when the old NodeClaim is gone. The new Pod has the old Pod's name, and has never been Ready.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from typing import Final

@@ -3,8 +3,6 @@
 Each move has a name, a cost, and the state that it leads to.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import cache, partial
 from typing import Any, Final, NamedTuple

@@ -1,7 +1,5 @@
 """Where the searches start: a pool with two claims that are due, before or amid a rotation."""
 
-from __future__ import annotations
-
 from hooks import names
 from tests.support.api.live import CLAIM, NODE, POD, POOL
 from tests.support.objects import scene

@@ -1,7 +1,5 @@
 """Where the searches about the managed budgets start. The real syncs lead up to each beginning."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from tests.support.objects import scene

@@ -1,7 +1,5 @@
 """The edits with which a user or a tool changes a NodePool's disruption budgets, or their record."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from typing import Final

@@ -5,8 +5,6 @@ Like :mod:`tests.support.search.judge`, this module does not ask the software. I
 record.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

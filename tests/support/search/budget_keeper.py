@@ -4,16 +4,13 @@ The second step runs the keeper again from its beginning. The keeper finds the o
 first step, until it sends its patch. From then on, it finds the NodePool as it is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 from enum import Enum
 from functools import cache
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, override
 
 from structlog.testing import capture_logs
-from typing_extensions import override
 
 from hooks.cluster.errors import Unavailable
 from hooks.cluster.resources import ROTATIONPOLICIES, Resource

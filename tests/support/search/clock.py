@@ -1,7 +1,5 @@
 """The time in a state of the search. It advances in a few phases, so that the states stay few."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Builds the Deployment ``store``, which has several replicas and one ReplicaSet, and its Pods."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Final
 

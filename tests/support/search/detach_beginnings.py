@@ -1,7 +1,5 @@
 """Where the searches about detached Pods start. The Deployment has two Pods, and its PDB requires both."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from tests.support.api.live import Json

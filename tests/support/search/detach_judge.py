@@ -4,8 +4,6 @@ Like :mod:`tests.support.search.judge`, this module does not ask the software. A
 promises of an eviction, which :mod:`tests.support.search.move_judge` verifies.
 """
 
-from __future__ import annotations
-
 from tests.support.journeys.way_back import OLD_NODE
 from tests.support.objects.workloads import is_ready
 from tests.support.objects.world import DUE

@@ -4,8 +4,6 @@ The ReplicaSet releases a detached Pod and creates another one in the step of th
 Pod in a later step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 from functools import cache

@@ -4,8 +4,6 @@ A replacement has the name of the evicted Pod, and another UID. The graceful dra
 act in one step here. tests/unit/hooks/drain/ orders their steps among themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 

@@ -4,8 +4,6 @@ States are taken in the order of what they cost, so each is expanded with the mo
 spend. A broken promise comes out as a trace: the names of the moves from the beginning on.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A pass has the format of tests/fixtures/nodepool: what the request showed, what 
 pass began, and the time; copied there, it is a fixture.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

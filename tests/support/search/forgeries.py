@@ -3,8 +3,6 @@
 The hook server's response goes to the sender, so nothing of it reaches the NodePool.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from functools import cache

@@ -4,16 +4,13 @@ What is written is collected as an :class:`Effect`, for the search to put into t
 state itself stays as it is.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import Any, Final, Self, TypeAlias
+from typing import Any, Final, Self, override
 
 import jsonpatch
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster.errors import Conflict, NotFound
@@ -80,7 +77,7 @@ class Effect:
     patched_pods: tuple[Thing, ...] = ()
 
 
-Part: TypeAlias = tuple[str, str | None]
+type Part = tuple[str, str | None]
 """A member of the state, or the object of that name in it."""
 
 

@@ -5,8 +5,6 @@ looks at one thing that is about to be so, raises :class:`Broken`, or gives the 
 to be remembered of it.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from types import ModuleType
 from typing import Final

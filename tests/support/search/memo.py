@@ -3,20 +3,16 @@
 The software is deterministic: where those parts are the same, it looks at no other, and does the same.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from functools import cache
-from typing import Generic, TypeAlias, TypeVar
 
 from tests.support.search.hands import Part, Reads, part_of, reads
 from tests.support.search.state import State
 
-Done = TypeVar("Done")
-Parts: TypeAlias = tuple[Part, ...]
+type Parts = tuple[Part, ...]
 
 
-class Memo(Generic[Done]):
+class Memo[Done]:
     """For each call the sets of parts that it has been seen to look at, and what came of their values."""
 
     def __init__(self) -> None:

@@ -1,7 +1,5 @@
 """Where the searches about the MoveFirst strategy start. The real syncs lead up to each beginning."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import Final

@@ -4,8 +4,6 @@ Like :mod:`tests.support.search.judge`, this module does not ask the software. I
 what a move has done, and does not trust the record on the NodeClaim for that.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Final

@@ -5,8 +5,6 @@ and the search is exhaustive up to a number of them. Leaves what goes on around 
 :mod:`tests.support.search.around`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache, partial
 from itertools import combinations

@@ -1,7 +1,5 @@
 """Turns the objects of a request into the input of the hook's decisions."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.rotation.model.observation import Observation, RotationSettings, observe

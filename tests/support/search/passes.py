@@ -9,8 +9,6 @@ that it rests on. The Events that follow all writes are left out: nothing rests 
 tests/unit/hooks/rotation/test_crash_points.py strikes at each.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """What the judges of the search share: how a promise is stated, and a few facts about the world."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any, Final
 

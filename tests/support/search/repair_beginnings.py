@@ -1,7 +1,5 @@
 """Where the searches about dead Pods start. ``third`` and ``other`` are Drifted, and ``new`` is current."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from tests.support.objects import scene

@@ -3,8 +3,6 @@
 Like :mod:`tests.support.search.judge`, this module does not ask the software.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from datetime import datetime, timedelta

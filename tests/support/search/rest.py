@@ -3,8 +3,6 @@
 What is already known to come to rest is remembered, so that each world is gone on from only once.
 """
 
-from __future__ import annotations
-
 from operator import attrgetter
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Where the searches about workload safety start. Each world has Pods whose health the search follows."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any, Final

@@ -4,8 +4,6 @@ Like :mod:`tests.support.search.judge`, this module does not ask the software. I
 which Pods a rotation has evicted, and does not trust the records on the NodePool for that.
 """
 
-from __future__ import annotations
-
 import json
 from datetime import datetime, timedelta
 from typing import Final

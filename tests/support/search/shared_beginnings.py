@@ -4,8 +4,6 @@ The Deployment has eight Pods, of which three may be on nodes in rotation, and t
 run on ``east``, one on ``west``, and one on ``north``, which therefore has to wait.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import Final

@@ -4,8 +4,6 @@ This module takes the place of :mod:`tests.support.search.move_judge` in a state
 and does not ask the software either. All of that state's ``apps`` belong to one Deployment.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Final

@@ -4,8 +4,6 @@ Owns the shape, and what follows from any change of the world: the version befor
 stale cache shows, and a pass that rested on the NodePool's version loses its claim to write it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 :mod:`tests.support.search.move_judge` verifies that a stopped move evicts no healthy Pod and deletes no node.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Final
 

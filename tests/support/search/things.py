@@ -5,8 +5,6 @@ equal worlds are the same key. The resourceVersion that the software sees is the
 who may still write on which version is kept beside (:class:`tests.support.search.state.Flight`).
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """An application around one hook that does what a test says."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

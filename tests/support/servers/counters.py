@@ -1,7 +1,5 @@
 """Reads the counters of a hook server, for the tests of an idle NodePool."""
 
-from __future__ import annotations
-
 from hooks.sync.nodepool import NodePoolSync
 
 AT_AN_EDGE = {

@@ -1,7 +1,5 @@
 """A halt and a return, which the tests of the metrics, the alerts and the policy's status share."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from hooks.rotation.model.decision import Trouble, Urgency

@@ -1,7 +1,5 @@
 """Keys and certificates that a server can't be run with."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 from cryptography import x509

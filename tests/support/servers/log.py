@@ -1,14 +1,12 @@
 """What gunicorn's own log says, for tests of the server's parts in this process."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import override
 
 from gunicorn.config import Config
 from gunicorn.glogging import Logger
-from typing_extensions import override
 
 
 class Log(logging.Handler):

@@ -3,8 +3,6 @@
 Neither the CA nor the certificates that it signs have a subject or authority key identifier.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 from pathlib import Path

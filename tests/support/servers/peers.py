@@ -1,7 +1,5 @@
 """Peers of a server: one that reads its answer byte by byte, and one that trickles."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket
@@ -21,7 +19,7 @@ def is_refused(connect: Callable[[], socket.socket]) -> bool:
     """Whether nobody listens any more. Who comes just as the listener closes is reset instead."""
     try:
         connect().close()
-    except (ConnectionRefusedError, ConnectionResetError):
+    except ConnectionRefusedError, ConnectionResetError:
         return True
     return False
 

@@ -1,7 +1,5 @@
 """A server as a process that serves hooks in plain HTTP, and what is said to it."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -5,8 +5,6 @@ The body says for how many seconds (``{"sleep": 1.5}``), or until which gate is 
 long the body was. ``{"afterwards": [...]}`` queues background jobs.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -1,7 +1,5 @@
 """Calls the sync hook of a RotationPolicy."""
 
-from __future__ import annotations
-
 import json
 from datetime import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """A server as a process that speaks TLS, for the tests that need a real one, and what is said to it."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -6,8 +6,6 @@ operating system) and open files. It sleeps for as long as the query says (``?sl
 a gate (``?gate=/path``), and fills its answer up to a size (``?size=1000000``).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import resource

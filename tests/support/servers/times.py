@@ -4,8 +4,6 @@ How soon something comes can't be told on a busy machine. That it comes without 
 the server's times can: where that is so long that nobody has waited for it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

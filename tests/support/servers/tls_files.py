@@ -1,7 +1,5 @@
 """Certificates for the tests of TLS: who issues them, and the folders that servers read them from."""
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import dataclass
 from datetime import datetime, timedelta

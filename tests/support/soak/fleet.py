@@ -1,7 +1,5 @@
 """A tiny fleet drawn by lot: instance types, one or two pools, and Pods with wishes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from random import Random

@@ -1,7 +1,5 @@
 """One random world from its seed to its history, with the true hook server on the embedded cluster."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """What must hold in every random world, read off its history alone."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

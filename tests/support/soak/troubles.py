@@ -4,14 +4,10 @@ Each is called once, right before the nodes are asked to go. What comes later it
 ``stage.cluster.at``, to a controller of its own, or to a rule in ``stage.hooks.rules``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from random import Random
-from typing import ClassVar, NamedTuple
-
-from typing_extensions import override
+from typing import ClassVar, NamedTuple, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES

@@ -1,7 +1,5 @@
 """``make twin``: runs random clusters with noderotation and with two set-ups of Karpenter, and compares."""
 
-from __future__ import annotations
-
 import gc
 import logging
 import sys

@@ -9,8 +9,6 @@ Faulty nodes can outlast the repair. The administrator then deletes them by hand
 noderotation. With ``Cluster.follows_status``, the administrator instead does only what ``status`` advises.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The means with which an entry of the catalogue creates its workload, and changes it over time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from copy import copy
 from datetime import datetime, timedelta

@@ -5,12 +5,10 @@ installed. ``repair`` is the time that the administrator needs for a fault after
 cluster, a fault that causes an outage is repaired sooner.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from noderotation.simulator.cluster.controllers.autoscalers import LOAD
 from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
@@ -24,7 +22,6 @@ from tests.support.twin.apps import LARGE, SMALL, App, annotated, image_of
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, go
 from tests.support.twin.timeline import DO_NOT_DISRUPT, is_service, is_serving, node_of
 
-_Situation = TypeVar("_Situation", bound=Callable[..., None])
 _EITHER = (False, True)
 _SIZES = (LARGE, SMALL)
 REPAIRS = (2 * HOUR, 12 * HOUR, 4 * DAY, 21 * DAY)
@@ -45,8 +42,10 @@ BROKEN: list[Entry] = []
 """Pods that are always broken, and that nobody repairs. Every large cluster has a few."""
 
 
-def entry(group: list[Entry], **choices: Sequence[object]) -> Callable[[_Situation], _Situation]:
-    def register(situation: _Situation) -> _Situation:
+def entry[Situation: Callable[..., None]](
+    group: list[Entry], **choices: Sequence[object]
+) -> Callable[[Situation], Situation]:
+    def register(situation: Situation) -> Situation:
         group.append(Entry(situation, choices))
         return situation
 

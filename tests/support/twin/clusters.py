@@ -1,7 +1,5 @@
 """Describes a cluster of the twin test: its NodePools, their maintenance windows, and what happens in it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The rules of the verdict that concern the nodes which expire, or which exceed ``maxAge``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator
 from datetime import datetime, timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """The rules of the verdict that concern the Pods that noderotation takes out of their ReplicaSets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 from itertools import dropwhile, groupby

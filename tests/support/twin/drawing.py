@@ -1,7 +1,5 @@
 """Draws a cluster from a seed. The seed also decides the cluster's group."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """The rules of the verdict that concern load balancers and ``protectLastReplica``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 

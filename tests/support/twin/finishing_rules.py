@@ -1,7 +1,5 @@
 """The further rules for clusters without an incident: every rollout finishes, and nobody is needed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 

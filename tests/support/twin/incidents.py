@@ -1,7 +1,5 @@
 """What happens to a NodePool or a cluster as a whole. The entries are written like those of the catalogue."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import timedelta
 from functools import partial

@@ -1,13 +1,9 @@
 """Measures what one run has cost the workloads, and compares the sums over many clusters."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from datetime import datetime
-from typing import NamedTuple
-
-from typing_extensions import override
+from typing import NamedTuple, override
 
 from noderotation.simulator.cluster.objects import Obj, is_terminating, namespace_of, uid_of
 from noderotation.simulator.cluster.store.storage import StoreEvent

@@ -1,7 +1,5 @@
 """The rules of the verdict that concern the evictions and the returns of the MoveFirst strategy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from itertools import product

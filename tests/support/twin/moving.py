@@ -3,8 +3,6 @@
 It grows every morning and shrinks at night. The entries are written like those of the catalogue.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """The incidents of a moving cluster. A bad image reaches all its NodePools at once, at any hour."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import timedelta
 from enum import Enum

@@ -1,7 +1,5 @@
 """Helpers for tests that write a moving cluster by hand. Its apps arrive on Monday at 14:00."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Makes a node, or the Pods on it, fail at a chosen time."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 from noderotation.simulator.cluster.controllers.kubelets import DEAD, KUBELET, READY_AFTER

@@ -3,8 +3,6 @@
 The entries are written like those of the catalogue.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from functools import partial
 

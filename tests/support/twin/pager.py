@@ -4,8 +4,6 @@ Prometheus cannot follow the simulated clock, so each alert's expression is repe
 advice come from the shipped rule. ``tests/real/rules/test_pager.py`` compares the result with promtool's.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta

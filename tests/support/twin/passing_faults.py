@@ -1,7 +1,5 @@
 """Faults that end by themselves. The administrator knows nothing of them, and runs no command."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 

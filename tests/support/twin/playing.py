@@ -1,16 +1,13 @@
 """Runs a cluster on the embedded cluster, with the real hooks or with one of two set-ups of Karpenter."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
+from typing import override
 from urllib.parse import urlsplit
-
-from typing_extensions import override
 
 from hooks.cluster import transport
 from hooks.names import ROTATE_NOW, STATE

@@ -3,8 +3,6 @@
 A few clusters decide every sum, so medians and counts of clusters come first.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from math import isinf

@@ -1,7 +1,5 @@
 """The result of one cluster, in a form that can be saved and read again."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable, Mapping

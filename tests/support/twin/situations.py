@@ -1,7 +1,5 @@
 """Helpers for tests that write one cluster by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta

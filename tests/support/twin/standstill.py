@@ -1,7 +1,5 @@
 """The measures that a controller loses by standing still: late patches, work for people, and spare nodes."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta

@@ -4,8 +4,6 @@ A page quotes the same next step as ``status``, so the real command stands for b
 judgement of its own: a step without a command leads to nothing, however long a workload has been down.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Callable

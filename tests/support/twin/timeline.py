@@ -1,7 +1,5 @@
 """The history of one run, and what it says about each node and each Pod."""
 
-from __future__ import annotations
-
 import json
 from bisect import bisect_left
 from collections import defaultdict
@@ -12,9 +10,7 @@ from enum import Enum
 from functools import cached_property
 from itertools import groupby, pairwise
 from operator import attrgetter
-from typing import NamedTuple
-
-from typing_extensions import override
+from typing import NamedTuple, override
 
 from hooks.names import MOVE, STATE
 from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true

@@ -1,7 +1,5 @@
 """Sets Karpenter up to replace nodes only in the maintenance windows, without noderotation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Settings that ``make twin`` can force on every cluster, whatever its seed has drawn."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from hooks.protocol.policy import parse_policy

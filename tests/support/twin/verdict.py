@@ -1,7 +1,5 @@
 """The rules that hold in every cluster. They read only the history, and use no code of ``hooks``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Builds clusters whose image fails under load, and reads how their Pods were healed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from datetime import timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """Runs a hand-written cluster with nightly windows, and names the days of its week."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -3,8 +3,6 @@
 Those of NodePools alone hold the pass table: `make coverage` measures the branches that they reach.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

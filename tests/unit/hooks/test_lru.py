@@ -1,7 +1,5 @@
 """The one cache of bounded size."""
 
-from __future__ import annotations
-
 import pickle
 
 from hooks.lru import LRUCache

@@ -1,7 +1,5 @@
 """The code, the docs, the alert rules and the dashboard use the same names."""
 
-from __future__ import annotations
-
 import ast
 import re
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """What a faulty Prometheus or proxy does to a query. ``tests/real/rules/test_holds.py`` has the real one."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import ssl

@@ -1,7 +1,5 @@
 """The settings: their defaults and their grammar."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path

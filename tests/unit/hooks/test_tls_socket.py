@@ -3,8 +3,6 @@
 Without ``IsolatedSocket``, a write and a shutdown break them with OpenSSL 3.6, but not with OpenSSL 3.0.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 from collections.abc import Callable, Iterator

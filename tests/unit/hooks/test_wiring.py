@@ -1,7 +1,5 @@
 """Every route that the manifests name is served, on the one clock that was injected."""
 
-from __future__ import annotations
-
 import json
 from datetime import datetime
 from pathlib import Path

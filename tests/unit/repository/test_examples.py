@@ -1,7 +1,5 @@
 """The examples that a new user meets first have the recommended set-up."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

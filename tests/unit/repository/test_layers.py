@@ -1,7 +1,5 @@
 """The layers hold, the check of them can fail, and what is tested is the wheel."""
 
-from __future__ import annotations
-
 import ast
 import os
 import subprocess

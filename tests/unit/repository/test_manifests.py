@@ -1,7 +1,5 @@
 """The manifests against the names, the routes and the table of rights; needs nothing but Python."""
 
-from __future__ import annotations
-
 import copy
 import re
 from urllib.parse import urlsplit

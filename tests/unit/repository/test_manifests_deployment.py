@@ -1,7 +1,5 @@
 """The two Deployments: their fit to Pod Security, to `serve` and to the calls that they get."""
 
-from __future__ import annotations
-
 import copy
 import tomllib
 from collections.abc import Callable

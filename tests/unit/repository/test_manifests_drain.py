@@ -1,7 +1,5 @@
 """The graceful drain's manifests against names, routes and the table of rights; needs only Python."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 from typing import Any

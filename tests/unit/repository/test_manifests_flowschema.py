@@ -1,7 +1,5 @@
 """The optional FlowSchema against the rights of the webhook."""
 
-from __future__ import annotations
-
 from itertools import product
 
 from tests.support.repository.manifest_files import (

@@ -1,7 +1,5 @@
 """Checks that the monitoring overlay matches the Services, the Deployments and the runbook."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

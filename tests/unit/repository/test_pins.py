@@ -1,7 +1,5 @@
 """The pinned requirements: whole, hashed, without any index's address, and what is installed."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from importlib.metadata import metadata, requires, version

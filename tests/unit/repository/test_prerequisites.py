@@ -1,7 +1,5 @@
 """The Metacontroller that ``prerequisites/`` installs is not the first Pod to be evicted."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

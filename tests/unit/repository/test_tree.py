@@ -1,7 +1,5 @@
 """The tests are grouped as tests/README.md says."""
 
-from __future__ import annotations
-
 import ast
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Differences of JSON values: what fixtures leave out can be put back."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given

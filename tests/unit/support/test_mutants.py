@@ -1,7 +1,5 @@
 """The software with one fault each can be made, and a fault that no longer applies is noticed."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

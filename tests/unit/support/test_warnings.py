@@ -1,7 +1,5 @@
 """What the suite's filter of warnings lets pass: only the socket that CPython itself leaks."""
 
-from __future__ import annotations
-
 import gc
 import socket
 import ssl

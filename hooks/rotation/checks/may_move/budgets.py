@@ -5,8 +5,6 @@ the first eviction attempt, or the graceful drain replaces the Pod without an ev
 PDB before the rotation starts would never end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

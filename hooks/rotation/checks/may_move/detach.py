@@ -4,8 +4,6 @@ A detached Pod has lost the label ``pod-template-hash``. It keeps running, and i
 replacement. That extra Pod opens the PDB, so the PDB is never violated. Restoring the label undoes it all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

@@ -7,8 +7,6 @@
 The rules follow those of Karpenter and of the Kubernetes eviction API.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable, Sequence
 from datetime import datetime
 from itertools import accumulate, islice

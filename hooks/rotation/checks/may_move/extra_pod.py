@@ -1,7 +1,5 @@
 """Finds out beforehand whether a workload has room for one more Pod than it runs now."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from hooks import names

@@ -5,8 +5,6 @@ role when the node is cordoned, but only if a replica can take over. A rotation 
 delete waits until the failover has happened. No setting but ``operatorManagedBudgets`` ends that wait.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple

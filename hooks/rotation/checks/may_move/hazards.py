@@ -5,8 +5,6 @@ workload that is already degraded. Such a node is skipped, unless its last chanc
 run before a rotation starts, and again immediately before the old NodeClaim is deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

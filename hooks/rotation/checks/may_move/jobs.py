@@ -1,7 +1,5 @@
 """Finds the Pods that a rotation lets finish before it drains their node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final

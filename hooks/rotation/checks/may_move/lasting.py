@@ -4,8 +4,6 @@ With ``onLastChance: Auto``, a node is drained in spite of a blocker only if the
 of blockers come from the conditions that Kubernetes keeps, so nothing has to watch them between windows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@ Karpenter does not know ``move-in-window``, and detaches no Pod. A check may the
 only while a move is still to come. The checks before the deletion never do.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.rotation.checks.may_move.detach import detachable_pods

@@ -1,7 +1,5 @@
 """Gives Pods that were shrunk in place the size that their replacements will have."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

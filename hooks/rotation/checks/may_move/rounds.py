@@ -4,8 +4,6 @@ Each round has its own placeholder Pod and its own move. The cloud provider's in
 so the size of a round is found by halving it until Karpenter launches a node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime

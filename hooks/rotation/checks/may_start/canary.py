@@ -9,8 +9,6 @@ of Metacontroller and noderotation. Those Pods prove no revision. A node that wa
 candidate became Drifted is not chosen, so that frequent images starve no node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -4,15 +4,13 @@ The hook server reads these values from the cluster. The forecast supplies the s
 cluster, and predicts those attributes of a :class:`Candidate` that would be slow to compute again and again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import cached_property
 from types import MappingProxyType
 from typing import Self
 
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_move.drain_blockers import (
     describe_held_pods,
     why_drain_cannot_finish,
@@ -117,7 +115,7 @@ class PoolSituation:
             return True
         return any(self.pool.is_urgent(name, self.now) for name in broken)
 
-    @lazy
+    @cached_property
     def timetable(self) -> Timetable:
         """The usable windows and the due time of each node."""
         return Timetable(self.policy, self.pool, self.now)
@@ -132,12 +130,12 @@ class PoolSituation:
         claims = (claim for claim in self._known_claims if not claim.deleting)
         return min((self.timetable.cut_short(c, wait).until for c in claims), default=wait.until)
 
-    @lazy
+    @cached_property
     def other_lanes(self) -> list[Lane]:
         """The NodePool's other lanes, including free lanes that still have annotations."""
         return self.pool.other_lanes(self.lane)
 
-    @lazy
+    @cached_property
     def claims_of_other_lanes(self) -> frozenset[str]:
         """The names of the NodeClaims that the NodePool's other rotations in progress are replacing."""
         return other_rotating_claims(self.pool, self.lane)
@@ -193,12 +191,12 @@ class Situation(PoolSituation):
         informed.soak_starts = soak_starts
         return informed
 
-    @lazy
+    @cached_property
     def whole_backlog(self) -> Backlog:
         """The backlog of all NodeClaims, including those that cannot be rotated at present."""
         return backlog_of(self.timetable, self.obs.claims, self.now)
 
-    @lazy
+    @cached_property
     def backlog(self) -> Backlog:
         """The rotations that the NodePool has ahead of it, as far as the NodeClaims show them."""
         ready = (c for c in self.obs.claims if c.ready and not isinstance(c.state, Malformed))
@@ -213,7 +211,7 @@ class Situation(PoolSituation):
         """Whether NodeClaims may be rotated before they are due."""
         return self.policy.rotate_ahead and not self.pool.nodes_opt_out
 
-    @lazy
+    @cached_property
     def ahead(self) -> Ahead:
         """The plan for rotating NodeClaims before they are due. It is empty without ``rotateAhead``."""
         if not self.plans_ahead:
@@ -221,7 +219,7 @@ class Situation(PoolSituation):
         loads = loads_of(self.contested, self.loads) if self.loads else []
         return ahead_of(self.backlog.with_loads(loads))
 
-    @lazy
+    @cached_property
     def contested(self) -> list[Claim]:
         """The NodeClaims whose Pods matter to the plan for ``rotateAhead``, most urgent first."""
         by_name = {claim.name: claim for claim in self.obs.claims}
@@ -232,23 +230,23 @@ class Situation(PoolSituation):
         # The plan leaves out the NodeClaim that this lane has already selected.
         return claim.name == self.lane.anchor or self.ahead.is_due(claim.name, self.now)
 
-    @lazy
+    @cached_property
     def soon_ahead(self) -> frozenset[str]:
         """The names of the NodeClaims that will be rotated early within a day, or by the next window."""
         return self.ahead.starting_by(add_clamped(self.now, max(DAY, self.schedule.period)))
 
-    @lazy
+    @cached_property
     def soak_blocker(self) -> StartBlocker | None:
         """Why ``drift.soak`` lets no further node be rotated for its drift, or None."""
         soak = self.policy.drift_soak
         return None if soak is None else rollout_blocker(self.obs, soak, self.soak_starts)
 
-    @lazy
+    @cached_property
     def last_overtaken_soak(self) -> datetime:
         """When the last soak began that a newer image has overtaken after a healthy run, or ALWAYS."""
         return last_overtaken_soak(self.obs, self.policy, self.soak_starts)
 
-    @lazy
+    @cached_property
     def running(self) -> list[Running]:
         """The rotations in progress in the NodePool's other lanes."""
         lanes = {lane.anchor: lane for lane in self.other_lanes if lane.anchor}
@@ -266,13 +264,13 @@ class Reservations:
         self._situation = situation
         self._reader = reader
 
-    @lazy
+    @cached_property
     def in_pool(self) -> list[WorkloadReservation]:
         """One entry per other running or recent rotation in this NodePool, with the workloads it disrupts."""
         own = self._situation
         return reservations_of(self._reader, own.pool, own.other_lanes, own.policy, own.now)
 
-    @lazy
+    @cached_property
     def elsewhere(self) -> list[WorkloadReservation]:
         """The same for all other NodePools. The first access lists the NodePools from the API server."""
         own = self._situation
@@ -281,12 +279,12 @@ class Reservations:
     def _policy_of(self, pool: Pool) -> Policy | None:
         return resolve_governance(self._situation.obs.policies, pool.labels).policy
 
-    @lazy
+    @cached_property
     def other_pools(self) -> list[Pool]:
         """The cluster's other NodePools."""
         return other_pools(self._reader, self._situation.pool)
 
-    @lazy
+    @cached_property
     def waiting_pools(self) -> list[Pool]:
         """The other NodePools that have a node waiting for its turn."""
         return [pool for pool in self.other_pools if pool.awaited]
@@ -312,7 +310,7 @@ class Candidate:
         copy.size = size
         return copy
 
-    @lazy
+    @cached_property
     def found_node(self) -> Node | None:
         """The NodeClaim's Node as the API server has it now, or None if the Node does not exist."""
         return self.reader.node(self.claim.node_name)
@@ -323,12 +321,12 @@ class Candidate:
         # Checks that run after `node_exists` use this property, so that they need not handle None.
         return self.found_node or Node(self.claim.node_name)
 
-    @lazy
+    @cached_property
     def pods(self) -> tuple[Pod, ...]:
         """The Pods on the Node, with their volumes."""
         return pods_with_volumes(self.reader, self.claim.node_name)
 
-    @lazy
+    @cached_property
     def workloads(self) -> frozenset[str]:
         """The short hashes that identify the workloads with Pods to evict from the Node.
 
@@ -348,7 +346,7 @@ class Candidate:
             and not situation.pool.move_problem
         )
 
-    @lazy
+    @cached_property
     def released(self) -> frozenset[str]:
         """The Pods whose ``do-not-disrupt`` does not block this rotation, because its move evicts them."""
         if not self.moves_first:
@@ -356,7 +354,7 @@ class Candidate:
         situation = self.situation
         return released_pods(self.reader, situation.policy.safety, self.claim, situation.now)
 
-    @lazy
+    @cached_property
     def size(self) -> str:
         """The size class of the successor, or "" if no other surge can run beside this one."""
         concurrent = self.mode is Mode.SURGE and self.situation.policy.parallelism > 1
@@ -365,7 +363,7 @@ class Candidate:
     def _size_class(self) -> str:
         return size_class(self.situation.policy, self.claim, self.node, self.pods)
 
-    @lazy
+    @cached_property
     def other_successor_pools(self) -> list[Pool]:
         """The NodePools other than the node's own in which Karpenter may provision its successor."""
         own = self.situation
@@ -445,7 +443,7 @@ class Candidate:
         own = self.situation
         return is_last_chance(own.policy, own.lane, self.claim, hazards, own.now)
 
-    @lazy
+    @cached_property
     def only_drifted(self) -> bool:
         """Whether drift is the only reason to rotate the NodeClaim."""
         situation = self.situation
@@ -453,7 +451,7 @@ class Candidate:
             situation.timetable, self.claim, situation.now
         )
 
-    @lazy
+    @cached_property
     def to_verify(self) -> VerificationRecord | None:
         """The record of the workloads that the rotation would move, or None if there are none to verify."""
         return self._plan_verification()

@@ -1,7 +1,5 @@
 """The start checks of whether the NodePool can get a new node now."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

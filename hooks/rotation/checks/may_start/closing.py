@@ -4,8 +4,6 @@ Closing a Node takes capacity from the NodePool. That is only right if the Node 
 have finished, and if the Pods that are kept off the Node can run elsewhere.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

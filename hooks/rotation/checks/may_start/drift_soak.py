@@ -6,12 +6,10 @@ The NodeClaims and their Pods show how far the soak has got, so nothing is store
 since then must have soaked, and be Drifted again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from types import MappingProxyType
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from hooks.rotation.health.node_soak import healthy_since
 from hooks.rotation.model.blockers import StartBlocker
@@ -29,7 +27,7 @@ from hooks.rotation.policy.windows import open_occurrence
 
 LOAD_CYCLE: Final = timedelta(days=1)
 """How long a revision counts as untested, whatever the policy's soak. By then it has met a day's load."""
-SoakStarts: TypeAlias = Mapping[str, datetime]
+type SoakStarts = Mapping[str, datetime]
 """Since when the Pods of each named NodeClaim have been healthy. Any other node counts from its creation."""
 
 _BY_AGE: Final[SoakStarts] = MappingProxyType({})

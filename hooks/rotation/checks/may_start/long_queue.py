@@ -5,8 +5,6 @@ The Recreate strategy does not delete a node while one of the node's workloads h
 there are more, for example in a batch queue, this module asks for the Pods of each workload by selector.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The start check for the permissions of the MoveFirst strategy."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks.rotation.checks.may_start.candidate import PoolSituation

@@ -1,7 +1,5 @@
 """The start checks of one NodeClaim, of its Node, and of the health of the Node's Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime

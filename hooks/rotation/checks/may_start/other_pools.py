@@ -3,8 +3,6 @@
 Metacontroller's request has only the objects of one NodePool, and cannot depend on a policy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from hooks.rotation.checks.may_start.successor_pools import selected_pools

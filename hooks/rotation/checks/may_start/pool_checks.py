@@ -1,7 +1,5 @@
 """The start checks of a NodePool and its policy."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from datetime import datetime, timedelta
 from typing import Final

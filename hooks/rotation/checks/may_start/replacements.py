@@ -4,8 +4,6 @@ These checks cover the nodes, and Pods that have no node. :mod:`hooks.rotation.t
 moved Pods are Ready, after rotations of every kind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

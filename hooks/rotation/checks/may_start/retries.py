@@ -1,7 +1,5 @@
 """The start checks that make a node wait for its next attempt, after failed attempts and returns."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks import names

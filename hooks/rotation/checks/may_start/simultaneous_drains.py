@@ -7,8 +7,6 @@ to stop. A drain with such Pods therefore gets a short head start. Every move ge
 evicts its first Pods only in the sync after it has begun. It gets another when its scout's followers go.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Final
 

@@ -6,8 +6,6 @@ more urgent node could expire. So a NodePool waits briefly, and publishes its no
 annotation meanwhile. :mod:`hooks.rotation.state.workloads` then gives the turn to the earliest deadline.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 from typing import Final

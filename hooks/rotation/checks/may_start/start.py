@@ -8,11 +8,9 @@ To add a check, write a function and add an entry to the list. For example, add 
 function examines the NodePool, or ``NodeCheck(my_check)`` if the function examines a Node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Final, Generic, TypeAlias, TypeVar
+from typing import Final
 
 from hooks.rotation.checks.may_start.candidate import Candidate, PoolSituation, Situation
 from hooks.rotation.checks.may_start.capacity_checks import (
@@ -74,12 +72,10 @@ from hooks.rotation.checks.may_start.workload_checks import (
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim
 
-_Function = TypeVar("_Function")
-
 
 @dataclass(frozen=True)
-class _Check(Generic[_Function]):
-    run: _Function
+class _Check[Function]:
+    run: Function
 
 
 # A rotation that deletes the old node before a new node exists must pass these checks again immediately
@@ -128,9 +124,7 @@ class CapacityCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
     """A check of whether the NodePool can use a new node now, for example within its ``spec.limits``."""
 
 
-StartCheck: TypeAlias = (
-    PoolCheck | ClaimCheck | NodeCheck | WorkloadCheck | HealthCheck | CapacityCheck
-)
+type StartCheck = PoolCheck | ClaimCheck | NodeCheck | WorkloadCheck | HealthCheck | CapacityCheck
 
 
 # Keep the entries of one class together.

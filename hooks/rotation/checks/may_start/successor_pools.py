@@ -4,8 +4,6 @@ Karpenter chooses among these NodePools by its own weights. Without the field, a
 only one, and nothing is read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final

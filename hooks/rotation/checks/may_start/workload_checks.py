@@ -1,7 +1,5 @@
 """The start checks that make a node wait for other rotations, mostly for those of the same workloads."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Checks that the DaemonSets that work on the old node also work on the successor."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks.rotation.checks.may_move.drain_blockers import join_for_event

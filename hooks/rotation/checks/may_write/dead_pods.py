@@ -4,8 +4,6 @@ Metacontroller's request can be stale, repeated or forged. A Pod is therefore ev
 records the decision, which only a hook response that Metacontroller has applied can put there.
 """
 
-from __future__ import annotations
-
 from hooks.rotation.checks.may_start.successor_pools import Policies
 from hooks.rotation.health.controllers import belongs_to
 from hooks.rotation.health.dead_pods import is_dead

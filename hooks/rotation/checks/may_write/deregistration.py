@@ -4,8 +4,6 @@ The only stored state is on the old Node: the label that load balancer controlle
 ``deregistered-at`` annotation. :mod:`hooks.rotation.steps.deregistration` sets both in one patch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta

@@ -11,8 +11,6 @@ This module checks the rotation's recorded state and whether the new node is run
 the deletion belongs in :mod:`hooks.rotation.checks.may_write.pre_delete`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Finds the nodes that Karpenter has launched for a surge, and explains why they cannot take Pods."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime, timedelta
 from math import ceil

@@ -3,8 +3,6 @@
 :mod:`hooks.rotation.steps.pre_pull` writes that annotation from what it reads in the pre-pull Pod.
 """
 
-from __future__ import annotations
-
 from hooks.rotation.model.images import PullProblem, PullRecord
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy

@@ -1,7 +1,5 @@
 """Chooses the one thing that a person should do next about a NodePool's failures."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Final

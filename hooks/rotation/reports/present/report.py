@@ -1,7 +1,5 @@
 """Puts together the present state of a NodePool."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from hooks.rotation.context import View

@@ -1,7 +1,5 @@
 """Says how far the repair of a faulty image or template has got, and what the user does next."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from shlex import quote

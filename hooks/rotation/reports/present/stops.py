@@ -1,7 +1,5 @@
 """Describes what stops a NodePool's rotations now, and how to end a pause, a hold or a setting."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Finds the workloads that a NodePool's rotations have affected, and reads how each is doing now."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta

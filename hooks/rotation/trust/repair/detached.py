@@ -3,8 +3,6 @@
 Such a Pod is evicted if its PDB has opened. Otherwise its ReplicaSet adopts it, and deletes a dead one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

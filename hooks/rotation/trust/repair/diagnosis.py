@@ -23,17 +23,15 @@ A moved Pod that is late on another Drifted node is evicted like any dead Pod, a
 the new image.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
+from functools import cached_property
 from typing import Final, NamedTuple
 
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_move.detach import may_detach_dead_pod
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import first_unready_predecessor, version_of, workload_of
@@ -295,11 +293,11 @@ class Examiner:
 
     # --- Evictions. ---
 
-    @lazy
+    @cached_property
     def _rotating(self) -> set[str | None]:
         return {lane.anchor for lane in self._pool.active_lanes}
 
-    @lazy
+    @cached_property
     def _general_obstacle(self) -> Obstacle | None:
         return obstacle_to_any_eviction(self._view, self._policy)
 
@@ -390,7 +388,7 @@ class Examiner:
                 return True
         return False
 
-    @lazy
+    @cached_property
     def _next_node_works(self) -> bool:
         """Whether a node like the next one runs a healthy Pod."""
         obs = self._view.obs

@@ -1,7 +1,5 @@
 """Keeps the record of the evictions of dead Pods, and finds out what each has shown."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace

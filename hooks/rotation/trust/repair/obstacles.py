@@ -1,7 +1,5 @@
 """Finds what keeps a repair from evicting a dead Pod."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from hooks import names

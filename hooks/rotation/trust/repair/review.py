@@ -4,8 +4,6 @@ One sync records the decision to evict, the next ones close the Drifted Nodes, a
 For a node that has to be rotated, the annotation is like a ``rotate --now`` that nobody had to type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

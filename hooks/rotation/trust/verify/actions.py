@@ -1,7 +1,5 @@
 """Decides what each row of the verification's table stores and reports."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final

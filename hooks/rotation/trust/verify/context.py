@@ -1,14 +1,12 @@
 """Gives the rows of the verification's table their view of one lane's last rotation.
 
-Attributes marked ``@lazy`` are computed once, on first use, and may read from the API server.
+Attributes marked ``@cached_property`` are computed once, on first use, and may read from the API server.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
+from functools import cached_property
 
 from hooks import names
-from hooks.lazy import lazy
 from hooks.rotation.context import View
 from hooks.rotation.health.recovery import has_recovered
 from hooks.rotation.health.revisions import proven_at
@@ -38,7 +36,7 @@ class Verification:
         self.record = record
         self.completed = record.finished
 
-    @lazy
+    @cached_property
     def lagging(self) -> list[Workload]:
         """The workloads that lack healthy Pods. The list may end at the first one that still has time."""
         found = []
@@ -51,7 +49,7 @@ class Verification:
                 break
         return found
 
-    @lazy
+    @cached_property
     def awaited(self) -> list[Workload]:
         """The lagging workloads that still have time to recover."""
         return [each for each in self.lagging if self._has_time(each)]
@@ -68,13 +66,13 @@ class Verification:
             deadline = add_clamped(deadline, self.safety.canary_soak)
         return deadline
 
-    @lazy
+    @cached_property
     def overdue_setback(self) -> Setback | None:
         """What is broken among the lagging workloads that have run out of time, or None if nothing is."""
         overdue = [each for each in self.lagging if not self._has_time(each)]
         return judge_overdue(self.view, self.safety, self.record, overdue)
 
-    @lazy
+    @cached_property
     def record_with_successor(self) -> VerificationRecord:
         """The record, with the first new node as its successor if the rotation had no surge."""
         return with_successor(self.view, self.safety, self.record)
@@ -84,7 +82,7 @@ class Verification:
         # A rotation without a surge could not know which revision it would get.
         return self.safety.enforce and (self.record.canary or not self.record.surge)
 
-    @lazy
+    @cached_property
     def proof(self) -> datetime | None:
         """When the new revision was or will be proven. None if no Pod runs on it, or no proof is needed."""
         if not self._needs_proof:

@@ -5,8 +5,6 @@ These are the rules by which one rotation alone leads to a halt. They change not
 :mod:`hooks.rotation.trust.setbacks` records their results.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime

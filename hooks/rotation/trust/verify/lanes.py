@@ -4,8 +4,6 @@ A verification begins when the old NodeClaim is gone, and is stored in the lane'
 :mod:`hooks.rotation.trust.setbacks` keeps the count.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -3,8 +3,6 @@
 The NodePool's ``last-verified`` annotation names that successor, for at most ``recoveryTimeout``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from hooks import names

@@ -3,8 +3,6 @@
 That Pod can stay for a day, or for ever, and the verification begins only after it has left.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Defines what a sync finds out when it reviews the finished rotations of a NodePool."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from hooks.rotation.model.decision import Upkeep

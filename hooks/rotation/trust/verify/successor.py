@@ -1,7 +1,5 @@
 """Finds the successor of a finished rotation, and whether that node is still Ready."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final

@@ -4,8 +4,6 @@
 and whose condition is true.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final

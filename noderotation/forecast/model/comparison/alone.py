@@ -1,7 +1,5 @@
 """Forecast what Karpenter does without noderotation: it replaces Drifted nodes, and expires the others."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Compare a plan with what Karpenter does alone, by applying the same measures to both."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import replace

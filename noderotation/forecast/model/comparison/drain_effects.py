@@ -1,7 +1,5 @@
 """Work out what each drain does to the Pods of its node, and for how long it needs a second node."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta

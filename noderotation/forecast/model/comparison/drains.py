@@ -1,7 +1,5 @@
 """Describe how each node of a plan is drained, in the same terms for a rotation, drift and an expiry."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 from itertools import accumulate

@@ -9,8 +9,6 @@ A Pod that the MoveFirst strategy evicts before the drain has the times of that 
 As in the rest of the forecast, a Pod moves to the node that replaces its node.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

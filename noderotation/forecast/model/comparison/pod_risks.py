@@ -1,7 +1,5 @@
 """Find the Pods that a drain of their node harms, although nothing makes noderotation skip the node."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Sequence
 from datetime import datetime
 from types import MappingProxyType

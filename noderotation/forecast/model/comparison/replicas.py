@@ -1,7 +1,5 @@
 """Group the Pods of a snapshot by workload, and find out what limits the eviction of each Pod."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import timedelta

@@ -3,8 +3,6 @@
 A node that a rotation creates also expires at that time of day.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 

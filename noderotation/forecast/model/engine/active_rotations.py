@@ -1,7 +1,5 @@
 """Find a NodePool's rotations in progress by reading the annotations of the NodePool and its NodeClaims."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime

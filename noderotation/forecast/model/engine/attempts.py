@@ -3,8 +3,6 @@
 This module stands in for Karpenter, which provisions the new node and drains the old node.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from random import Random

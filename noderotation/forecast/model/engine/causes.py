@@ -4,8 +4,6 @@
 possible cause has a code, such as ``WindowsFull``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from types import MappingProxyType
 from typing import Final, NamedTuple

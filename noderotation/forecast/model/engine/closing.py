@@ -5,8 +5,6 @@ ones, as do its successors, and that the last Job finishes ``closeBefore`` after
 that runs now and is expected to end later than that is awaited until its own end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

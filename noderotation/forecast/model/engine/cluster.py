@@ -1,7 +1,5 @@
 """Keep the simulated cluster's objects as the hook server would see them, as input for the start checks."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime

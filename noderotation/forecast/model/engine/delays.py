@@ -1,7 +1,5 @@
 """Measure for which reasons the nodes of a simulated NodePool wait, to explain why a node is late."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime

@@ -4,8 +4,6 @@
 each of them here, because their drains use up the NodePool's disruption budgets too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from functools import partial

@@ -5,8 +5,6 @@ eviction. If several drains wait for that PDB, it opens for a few seconds before
 simulation assumes that Karpenter misses all these *handovers*, but a poll can hit any of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Decide which simulated nodes are rotated before they are due, with the controller's own calculation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import date, datetime, timedelta

@@ -1,14 +1,12 @@
 """The simulated clock of a forecast, which jumps from one scheduled event to the next."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime
 from heapq import heappop, heappush
 from itertools import count
-from typing import Final, TypeAlias
+from typing import Final
 
-ProgressCallback: TypeAlias = Callable[[float], None]
+type ProgressCallback = Callable[[float], None]
 """A callback that receives the fraction of the forecast period simulated so far, from 0 to 1."""
 
 MAX_ATTEMPTS_AND_EXPIRIES: Final = 100_000

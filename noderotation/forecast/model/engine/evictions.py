@@ -4,8 +4,6 @@ A drain uses up the NodePool's disruption budget for as long as it lasts. Drains
 also delay each other, if their Pods share a PodDisruptionBudget (PDB).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterator

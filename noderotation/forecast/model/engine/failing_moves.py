@@ -1,7 +1,5 @@
 """Predict what becomes of a move in progress whose new Pods are not healthy."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime

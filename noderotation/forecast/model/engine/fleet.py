@@ -1,16 +1,13 @@
 """An in-memory snapshot of a cluster, which the rotation logic reads in place of the API server."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from functools import partial
+from functools import cached_property, partial
 from itertools import islice
 
 from hooks import names
 from hooks.drain.model import Deployment
-from hooks.lazy import lazy
 from hooks.rotation.checks.may_move.budgets import deployment_name, describe_owner
 from hooks.rotation.checks.may_move.drain_blockers import pods_to_drain
 from hooks.rotation.checks.may_start.other_pools import pools_to_read
@@ -67,7 +64,7 @@ class Fleet:
         if self.pod_index.by_node is not self.pods:
             object.__setattr__(self, "pod_index", PodIndex(self.pods))
 
-    @lazy
+    @cached_property
     def _budget_index(self) -> BudgetIndex:
         return BudgetIndex(self.disruption_budgets)
 
@@ -231,7 +228,7 @@ class Fleet:
             f"{pod.namespace}/{deployment_name(pod)}", ""
         )
 
-    @lazy
+    @cached_property
     def _detach_obstacles(self) -> dict[str, str]:
         return {key: why for pool in self.pools() for key, why in pool.detach_obstacles.items()}
 

@@ -1,19 +1,16 @@
 """Index the Pods and PodDisruptionBudgets of a snapshot, so that a look-up does not scan the cluster."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TypeAlias
+from functools import cached_property
 
-from hooks.lazy import lazy
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.pods import Budget, Controller, Pod
 from hooks.rotation.model.selectors import Selector, matches
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
-_Label: TypeAlias = tuple[str, str]
-ControllerKey: TypeAlias = tuple[str, str, str]
+type _Label = tuple[str, str]
+type ControllerKey = tuple[str, str, str]
 """The namespace, kind and name of a controller."""
 
 
@@ -24,7 +21,7 @@ class PodIndex:
         self.by_node = by_node
         self._selected: dict[tuple[str | None, Selector], tuple[Pod, ...]] = {}
 
-    @lazy
+    @cached_property
     def by_namespace(self) -> Mapping[str, tuple[Pod, ...]]:
         """The Pods of each namespace, including finished Pods."""
         groups = defaultdict(list)
@@ -33,7 +30,7 @@ class PodIndex:
                 groups[pod.namespace].append(pod)
         return {namespace: tuple(pods) for namespace, pods in groups.items()}
 
-    @lazy
+    @cached_property
     def _by_label(self) -> Mapping[tuple[str, _Label], Sequence[Pod]]:
         groups = defaultdict(list)
         for namespace, pods in self.by_namespace.items():
@@ -58,7 +55,7 @@ class PodIndex:
         groups = (self._by_label.get((namespace, label), ()) for label in selector.match_labels)
         return min(groups, key=len, default=self.by_namespace.get(namespace, ()))
 
-    @lazy
+    @cached_property
     def inferred_controllers(self) -> Mapping[ControllerKey, Controller]:
         """The controllers that the Pods name as their owners. Each is assumed to want the Pods it has."""
         groups = defaultdict(list)

@@ -1,7 +1,5 @@
 """Ask the eviction webhook's own rules what the graceful drain does for each Deployment of a snapshot."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import timedelta

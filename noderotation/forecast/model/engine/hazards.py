@@ -5,8 +5,6 @@ assumption: a hazard in the snapshot lasts, unless it has a known end, belongs t
 rotation in progress.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Decide whether the hold that is stored on a NodePool still applies."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.rotation.model.nodepool import Pool

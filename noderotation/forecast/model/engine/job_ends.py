@@ -1,7 +1,5 @@
 """Estimate when a running Pod that is meant to finish, such as the Pod of a Job, will finish."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Simulate the life of each node in a NodePool: its creation, the time when it is due, and its expiry."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial

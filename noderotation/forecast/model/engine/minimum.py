@@ -4,8 +4,6 @@ A snapshot from a busy hour shows such a PDB open, and one from a quiet hour sho
 Maintenance windows are usually quiet hours, so the PDB blocks each of them, and opens again each day.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Read from a snapshot which Pods the MoveFirst strategy moves off a node, and how fast they start."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -4,15 +4,13 @@
 cluster, which applies the PodDisruptionBudgets (PDBs) and starts the new Pods. Every new Pod becomes Ready.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
+from functools import cached_property
 from typing import Final, NamedTuple
 
-from hooks.lazy import lazy
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO
 from hooks.rotation.model.moves import MoveState, MovingWorkload, Stake
 from hooks.rotation.model.pods import Budget, Pod
@@ -80,7 +78,7 @@ class MovablePods:
     workloads: tuple[MovableWorkload, ...]
     _timings: dict[object, Timing] = field(default_factory=dict, init=False, repr=False)
 
-    @lazy
+    @cached_property
     def keys(self) -> frozenset[str]:
         """The ``namespace/name`` of all Pods."""
         return frozenset(pod.key for each in self.workloads for pod in each.pods)
@@ -90,7 +88,7 @@ class MovablePods:
         """Since when the replacements of a move in progress have been healthy without a break."""
         return max((each.soaks_from for each in self.workloads), default=ALWAYS)
 
-    @lazy
+    @cached_property
     def after_move(self) -> MovablePods:
         """The Pods that a later move takes off the node that has replaced this one."""
         settled = []

@@ -1,7 +1,5 @@
 """Predict whether a rotation with the MoveFirst strategy moves Pods, and how that move ends."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 

@@ -6,18 +6,16 @@ the node's own Pods lands on a node that is not initialized yet, Karpenter skips
 NodePool usually gets only one or a few new nodes at a time, however large its disruption budget is.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable
 from datetime import datetime
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.successor.pod_requests import effective_requests
 
-PodRank: TypeAlias = tuple[float, float, datetime, str]
+type PodRank = tuple[float, float, datetime, str]
 
 
 def rank_of(pod: Pod) -> PodRank:

@@ -4,8 +4,6 @@ Such a NodePool gets a new node only when an old one is gone. Karpenter's trial 
 includes the Pods of all draining nodes in the cluster, and fails if one of those Pods fits on no node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 from heapq import heappushpop

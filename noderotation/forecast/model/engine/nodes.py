@@ -1,7 +1,5 @@
 """Build the nodes of a simulation: the nodes that exist in the cluster, and their future replacements."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta

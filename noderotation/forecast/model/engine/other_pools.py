@@ -4,8 +4,6 @@ The forecast does not predict which of them Karpenter chooses. A freeze ends by 
 counts here, although the hook server cannot use it yet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Hold what the parts of one NodePool's simulation share: its state, its predictors and its sync times."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import date, datetime

@@ -4,8 +4,6 @@ The hook server's own code decides which node is rotated, when and how (see
 :mod:`noderotation.forecast.model.engine.search`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from typing import Final

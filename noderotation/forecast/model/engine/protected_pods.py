@@ -1,7 +1,5 @@
 """Find the Pods that ``move-in-window`` or ``detachPods`` helps or would help, and word the advice."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final

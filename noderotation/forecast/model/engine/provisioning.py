@@ -3,8 +3,6 @@
 Karpenter considers all NodePools for such a Pod, whatever a RotationPolicy selects.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.rotation.model.nodepool import Pool

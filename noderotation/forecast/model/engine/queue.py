@@ -1,7 +1,5 @@
 """Keep the due nodes of a simulated NodePool in the order of their rotation."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Simulate a NodePool's rotations from their start to the end of their verification."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime

@@ -4,13 +4,10 @@ No rule is repeated here. This module only supplies what the checks read about a
 in the snapshot, or what the forecast predicts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-
-from typing_extensions import override
+from typing import override
 
 from hooks.rotation.checks.may_move.hazards import Hazard
 from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, Situation

@@ -1,7 +1,5 @@
 """The data types of a forecast: its assumptions, and what happens to each simulated node."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta

@@ -4,8 +4,6 @@ The NodePools share one simulated clock because they affect each other: two rota
 the same workload at once, even in different NodePools.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

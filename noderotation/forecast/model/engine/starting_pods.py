@@ -1,7 +1,5 @@
 """Let the Pods that are only starting count as Ready, because a forecast assumes that trouble lasts."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

@@ -5,8 +5,6 @@ budgets nor ``do-not-disrupt`` on the Node delay this. Karpenter then provisions
 and the new node expires in its turn.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Sequence
 from datetime import datetime

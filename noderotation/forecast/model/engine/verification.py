@@ -6,8 +6,6 @@ their Pods only wait for a new node that is still starting. Pods that keep faili
 are assumed to be fixed within half a day.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The hours in which people work, so that a forecast can count the drains that would disturb them."""
 
-from __future__ import annotations
-
 from datetime import MAXYEAR, datetime
 from typing import Final, NamedTuple
 

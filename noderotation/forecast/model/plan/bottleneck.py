@@ -1,7 +1,5 @@
 """Find the PodDisruptionBudget that keeps a NodePool from using most of its lanes."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Compare how many nodes need rotation in each maintenance window with how many rotations fit in it."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

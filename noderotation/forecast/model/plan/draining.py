@@ -1,7 +1,5 @@
 """Find the nodes that Karpenter is draining now, and what blocks their drains."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 The simulation lets the next attempt succeed, so every answer about such a node is conditional.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Find the nodes that outlast the forecast period, but will then expire without being rotated."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

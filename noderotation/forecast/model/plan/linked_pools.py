@@ -1,7 +1,5 @@
 """Find the NodePools that can delay a given NodePool, because they share a workload or pause its drift."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Collect the moves that went back in one NodePool, for ``noderotation status``, ``plan`` and the page."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime

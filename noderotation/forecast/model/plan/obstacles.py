@@ -1,7 +1,5 @@
 """Find problems that will affect the rotation of existing nodes, even nodes that are not yet due."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass

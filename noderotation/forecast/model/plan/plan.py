@@ -1,11 +1,8 @@
 """Build the result of ``noderotation plan``: each NodePool's rotations, problems and suggested fixes."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TypeAlias
 
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
@@ -26,7 +23,7 @@ from noderotation.forecast.model.plan.later_expiries import mark_later_expiries
 from noderotation.forecast.model.plan.obstacles import Obstacle, find_obstacles, single_replicas
 from noderotation.forecast.model.plan.remedies import Remedy, find_remedies
 
-ExistingNodes: TypeAlias = Mapping[str, tuple[SimulatedNode, ...]]
+type ExistingNodes = Mapping[str, tuple[SimulatedNode, ...]]
 """The nodes with which a simulation starts, by NodePool name."""
 
 

@@ -1,7 +1,5 @@
 """List the single changes to a RotationPolicy that ``noderotation plan`` tests when nodes are late."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import timedelta

@@ -3,13 +3,11 @@
 A change is reported only if the simulation shows that it helps one NodePool and harms no other.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import Final, TypeAlias
+from typing import Final
 
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
@@ -31,7 +29,7 @@ from noderotation.forecast.model.plan.policy_changes import (
     own_recreate_policy,
 )
 
-Results: TypeAlias = Mapping[str, list[SimulatedNode]]
+type Results = Mapping[str, list[SimulatedNode]]
 """The simulated nodes of each NodePool, by NodePool name."""
 
 _MAX_NODES_PER_POLICY: Final = 2000

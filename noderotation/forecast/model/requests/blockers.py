@@ -3,8 +3,6 @@
 A running Job, a broken workload and a halt stay, because no setting removes them without harm.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime

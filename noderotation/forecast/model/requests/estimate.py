@@ -4,8 +4,6 @@ The estimate comes from the same simulation as ``plan`` and ``status``. It assum
 fails at random.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

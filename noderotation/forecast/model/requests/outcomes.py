@@ -1,7 +1,5 @@
 """Read from a simulation when and how each requested node is replaced, and what blocks it."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

@@ -4,8 +4,6 @@ The search first removes the blockers and makes every change at full strength, w
 be in time at all. It then weakens or drops one change after the other, as long as those nodes stay in time.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence

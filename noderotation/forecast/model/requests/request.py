@@ -3,8 +3,6 @@
 ``rotate``, its dry run and ``plan --rotate-image`` all use this module, so they select the same nodes.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

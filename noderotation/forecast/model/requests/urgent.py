@@ -1,7 +1,5 @@
 """Find what a user should know before ``noderotation rotate --now`` replaces nodes outside the windows."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import datetime

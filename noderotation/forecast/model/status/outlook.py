@@ -4,8 +4,6 @@ These are the columns NEXT and DONE of ``noderotation status``. The simulation a
 succeed and that Pods find nodes. If the cluster contradicts that assumption now, the times are unknown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Describe the nodes that are older than ``maxAge``, or that the forecast expects to become so."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime

@@ -4,8 +4,6 @@ To find out why a rotation does or does not start, this module runs the hook ser
 cluster snapshot.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta

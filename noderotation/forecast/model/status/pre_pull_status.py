@@ -1,7 +1,5 @@
 """Describes the pre-pull of a rotation for ``noderotation status``, from the NodeClaim's annotation."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 

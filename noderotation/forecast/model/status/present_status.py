@@ -1,7 +1,5 @@
 """Add what only the forecast knows, such as a node that will expire, to a NodePool's present state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime

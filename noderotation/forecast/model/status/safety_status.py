@@ -1,7 +1,5 @@
 """Collect the state of workload safety in one NodePool, for ``noderotation status`` and the HTML page."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Name the next thing that will happen in a NodePool, and its time, for the column NEXT of ``status``."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final, NamedTuple
 

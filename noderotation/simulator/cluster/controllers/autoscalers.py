@@ -1,11 +1,7 @@
 """Scales the targets of HorizontalPodAutoscalers. An annotation stands for the metrics."""
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import ClassVar, Final
-
-from typing_extensions import override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController

@@ -6,13 +6,9 @@ Owns their status. Leaves the decision about one eviction to
 updatePdbStatus, failSafe) and component-helpers ``apps/poddisruptionbudget/helpers.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import set_condition

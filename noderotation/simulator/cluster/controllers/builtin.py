@@ -4,8 +4,6 @@ Owns the list. Workloads come first, then the scheduler and the kubelets, so tha
 next finds.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import TYPE_CHECKING
 

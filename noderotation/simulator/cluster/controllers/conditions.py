@@ -5,8 +5,6 @@ Owns the two shapes that there are, a Pod's and metav1.Condition. Seen in Kubern
 ``lastProbeTime: null`` in the recording rotation-with-pdb-blocked-drain.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING
 

@@ -3,12 +3,8 @@
 Every CronJob behaves as with ``concurrencyPolicy: Allow`` and ``successfulJobsHistoryLimit: 0``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import ClassVar
-
-from typing_extensions import override
+from typing import ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true

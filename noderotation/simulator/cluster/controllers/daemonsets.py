@@ -6,13 +6,9 @@ modelled. Seen in Kubernetes v1.36.3 ``pkg/controller/daemon/daemon_controller.g
 ``util/daemonset_util.go`` (tolerations, node affinity).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.intorstring import scaled

@@ -6,13 +6,9 @@ Owns the ReplicaSets of each Deployment, revisions included. Leaves sizes to
 ``pkg/controller/deployment/deployment_controller.go`` (syncDeployment) and ``sync.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of

@@ -5,8 +5,6 @@ Owns the status and its conditions; pure. Seen in Kubernetes v1.36.3
 ``util/deployment_util.go``; the fields in the recording deployment-rollout.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 

@@ -5,13 +5,9 @@ endpoints. Only IPv4. Seen in Kubernetes v1.36.3 ``pkg/controller/endpointslice`
 v0.36.3 ``reconciler.go``, ``utils.go`` (podToEndpoint, FindPort, ShouldPodBeInEndpoints).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController

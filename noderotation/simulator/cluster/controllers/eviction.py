@@ -4,8 +4,6 @@ Owns the decision and the Pod's deletion; admission webhooks come before it and 
 in Kubernetes v1.36.3 ``pkg/registry/core/pod/storage/eviction.go``.
 """
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 

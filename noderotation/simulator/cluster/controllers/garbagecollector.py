@@ -7,13 +7,9 @@ owner goes when its dependents don't name it any more. Seen in Kubernetes v1.36.
 processDeletingDependentsItem, attemptToOrphanWorker) and ``graph_builder.go`` (processTransitions).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, TypeAlias
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
@@ -38,7 +34,7 @@ if TYPE_CHECKING:
     from noderotation.simulator.cluster.objects import Obj
     from noderotation.simulator.cluster.store.store import ObjectStore
 
-_Item: TypeAlias = tuple[Resource, str, str]
+type _Item = tuple[Resource, str, str]
 
 
 class GarbageCollector(LevelTriggeredController):

@@ -5,8 +5,6 @@ volume is pulled, but only a container that mounts a failed volume reports the f
 image that it has pulled, and asks the registry again only for the pull policy ``Always``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Final, NamedTuple

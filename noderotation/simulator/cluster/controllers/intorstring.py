@@ -5,11 +5,9 @@ Owns the rounding. Seen in apimachinery v0.36.3 ``pkg/util/intstr/intstr.go``
 ``pkg/controller/deployment/util/deployment_util.go`` (ResolveFenceposts).
 """
 
-from __future__ import annotations
+from typing import NamedTuple
 
-from typing import NamedTuple, TypeAlias
-
-IntOrPercent: TypeAlias = int | str
+type IntOrPercent = int | str
 
 
 def scaled(share: IntOrPercent, total: int, *, round_up: bool) -> int:

@@ -6,13 +6,9 @@ and indexed Jobs are not modelled, so an evicted Pod is always replaced. The num
 ``pkg/controller/job/job_controller.go`` (manageJob).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true

@@ -6,13 +6,9 @@ stages are KWOK's (v0.8.0 ``kustomize/stage/pod/general``: create, ready, delete
 rotation-with-pdb-blocked-drain. Annotations of the simulator's own slow a Pod down or stop a kubelet.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from random import Random
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.images import (

@@ -4,8 +4,6 @@ Owns when a controller looks again: after a write to a kind that it watches, or 
 that it named. Leaves what it does then to each of them.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime, timedelta

@@ -1,12 +1,8 @@
 """The base of controllers whose work in one namespace does not depend on any other namespace."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from datetime import datetime
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.objects import namespace_of

@@ -7,13 +7,9 @@ Seen in Kubernetes v1.36.3 ``pkg/controller/nodelifecycle/node_lifecycle_control
 40 s after the Node was missed; its period of 20 s isn't modelled).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import (

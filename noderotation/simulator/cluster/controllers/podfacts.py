@@ -4,8 +4,6 @@ Owns the words. Seen in Kubernetes v1.36.3 ``pkg/controller/controller_utils.go`
 ``pkg/api/v1/pod/util.go`` (IsPodReady, IsPodAvailable).
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Owns the shapes. Seen in KWOK v0.8.0 ``kustomize/stage/pod/general/pod-create.ya
 ``pod-ready.yaml``, and in the recording rotation-with-pdb-blocked-drain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import datetime
 from typing import TYPE_CHECKING, Final

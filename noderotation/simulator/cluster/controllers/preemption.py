@@ -6,8 +6,6 @@ Owns the choice of the Node and the victims; leaves their deletion to
 PodEligibleToPreemptOthers) and ``framework/preemption/preemption.go`` (pickOneNodeForPreemption).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime

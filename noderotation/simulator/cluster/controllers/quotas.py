@@ -5,12 +5,8 @@ Owns the status. Leaves the refusal of a Pod, for which the API server counts it
 ``pkg/controller/resourcequota/resource_quota_controller.go`` (syncResourceQuota).
 """
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController

@@ -6,14 +6,10 @@ longer selects, and adopts a Pod without a controller that it selects. Seen in K
 ``pkg/controller/controller_utils.go`` (ActivePodsWithRanks) and ``controller_ref_manager.go`` (ClaimObject).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of

@@ -6,8 +6,6 @@ to :mod:`noderotation.simulator.cluster.controllers.deployments`. Seen in Kubern
 ``util/deployment_util.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final

@@ -10,14 +10,10 @@ plane that a Pod is told before its victims go, and not again while they end. A 
 again at each change; the real backoff of 1 to 10 s is not modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from random import Random
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import (

@@ -6,13 +6,9 @@ the partition that has to be made anew gets the present template. Seen in Kubern
 processCondemned, updateStatefulSetAfterInvariantEstablished) and ``stateful_set_utils.go``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.intorstring import scaled

@@ -5,13 +5,9 @@ Owns when. Seen in Kubernetes v1.36.3 ``pkg/controller/tainteviction/taint_evict
 nothing has to be remembered; the real one counts from when it saw it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import pod_condition, set_condition

@@ -6,8 +6,6 @@ template; here it is a checksum of its JSON, in the same letters. Seen in Kubern
 ``pkg/util/rand`` (SafeEncodeString).
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Final
 from zlib import crc32

@@ -3,8 +3,6 @@
 Owns the shapes of answers and the reading of request bodies.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

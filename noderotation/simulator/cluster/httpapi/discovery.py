@@ -4,8 +4,6 @@ Owns the answers that kubectl and preflights read. Seen on: kube-apiserver v1.36
 apimachinery v0.36.3 pkg/apis/meta/v1/types.go (APIResourceList).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Final

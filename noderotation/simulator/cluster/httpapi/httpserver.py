@@ -4,8 +4,6 @@ Owns sockets and framing; knows nothing of Kubernetes. Every answer leaves in on
 peer waits for an acknowledgement, and all connections can be cut at once.
 """
 
-from __future__ import annotations
-
 import gzip
 import socket
 import sys
@@ -15,10 +13,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, override
 from urllib.parse import parse_qsl, unquote, urlsplit
-
-from typing_extensions import override
 
 JSON: Final = "application/json"
 _HOST: Final = "127.0.0.1"
@@ -58,7 +54,7 @@ class Stream:
     pieces: Iterator[bytes]
 
 
-Respond: TypeAlias = Callable[[Request], Answer | Stream]
+type Respond = Callable[[Request], Answer | Stream]
 
 
 class HttpServer:

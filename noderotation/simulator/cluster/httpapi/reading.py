@@ -4,8 +4,6 @@ Owns the pages of a list: all pages of one are of the same moment. Seen in: apis
 pkg/storage/etcd3/store.go (GetList), pkg/storage/continue.go.
 """
 
-from __future__ import annotations
-
 import itertools
 import re
 import threading

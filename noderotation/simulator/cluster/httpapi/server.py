@@ -4,8 +4,6 @@ Owns which verb a request is, and the log of calls. Several may stand on one sto
 calls of different clients are told apart.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import replace

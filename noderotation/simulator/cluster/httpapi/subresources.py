@@ -4,12 +4,10 @@ Owns the shape of a call to one, and the translation of an Eviction. Seen in: ku
 pkg/registry/core/pod/storage/eviction.go and storage.go (BindingREST).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Protocol
 
 from noderotation.simulator.cluster.httpapi.bodies import success
 from noderotation.simulator.cluster.httpapi.httpserver import Answer
@@ -35,9 +33,9 @@ class SubresourceCall:
     user_agent: str = ""
 
 
-Subresource: TypeAlias = Callable[[SubresourceCall], Answer]
+type Subresource = Callable[[SubresourceCall], Answer]
 """Answers such a request, or raises ApiError."""
-Admit: TypeAlias = Callable[[SubresourceCall], Sequence[str]]
+type Admit = Callable[[SubresourceCall], Sequence[str]]
 """Lets such a request pass with warnings, or raises ApiError."""
 
 

@@ -3,8 +3,6 @@
 Owns the paths of the API, and the names that Kubernetes' audit log gives to requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final

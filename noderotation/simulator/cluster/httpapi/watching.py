@@ -5,12 +5,10 @@ ADDED or DELETED for the watch. Seen in: apiserver v0.36.3 pkg/storage/cacher (c
 convertToWatchEvent), pkg/endpoints/handlers/watch.go.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from noderotation.simulator.cluster.httpapi.bodies import encoded, failure
 from noderotation.simulator.cluster.httpapi.httpserver import Request
@@ -29,8 +27,8 @@ _LOOK_AGAIN_SECONDS: Final = 0.5
 _BOOKMARK_SECONDS: Final = 60.0
 _INITIAL_END: Final = {"k8s.io/initial-events-end": "true"}
 
-Event: TypeAlias = tuple[str, Obj]
-Key: TypeAlias = tuple[str, str]
+type Event = tuple[str, Obj]
+type Key = tuple[str, str]
 
 
 @dataclass(slots=True)

@@ -4,8 +4,6 @@ Owns what a request must be before the store sees it, and dry runs. Seen in: api
 pkg/endpoints/handlers (create.go, update.go, patch.go, delete.go).
 """
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 

@@ -5,8 +5,6 @@ condition is, when a transition counts, in which order they stand, and what Read
 Works on a copy of the object, whoever calls it writes the status.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Final

@@ -5,8 +5,6 @@ Pod is expected at. It may be lost without harm. Seen in ``pkg/controllers/state
 (markedForDeletion, nominatedUntil).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -3,8 +3,6 @@
 Owns how they are put together.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 from noderotation.simulator.cluster.clock import VirtualClock

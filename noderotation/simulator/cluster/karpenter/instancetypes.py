@@ -7,8 +7,6 @@ extended, for scenarios with extended resources or huge pages. Seen in
 ``pkg/cloudprovider/types.go`` (computeAllocatable).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace

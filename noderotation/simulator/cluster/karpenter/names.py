@@ -4,8 +4,6 @@ Owns the spelling. Seen in ``pkg/apis/v1/labels.go``, ``taints.go``, ``nodeclaim
 ``kwok/apis/v1alpha1/labels.go``.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:

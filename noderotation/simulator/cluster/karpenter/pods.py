@@ -4,8 +4,6 @@ Owns the predicates of ``pkg/utils/pod/scheduling.go`` and ``pkg/utils/pdb/pdb.g
 nodes, which are moved, which are evicted and which hold a drain up.
 """
 
-from __future__ import annotations
-
 import contextlib
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final

@@ -12,13 +12,9 @@ real provider: that makes machines that come too late, or never.
 is set, a new NodeClaim gets it as ``status.imageID``, and a NodeClaim with another image is Drifted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

@@ -5,8 +5,6 @@ adding to :mod:`noderotation.simulator.cluster.scheduling.resources`. Seen in th
 CPU, ``8182Mi`` memory, a NodePool's ``12Gi``.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import TYPE_CHECKING, Final
 

@@ -3,8 +3,6 @@
 Leaves when to look to :mod:`noderotation.simulator.cluster.controllers.leveltriggered`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
 

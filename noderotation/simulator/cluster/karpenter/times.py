@@ -3,8 +3,6 @@
 Owns reading them, and the spread of waiting times. Leaves writing times to the store.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 

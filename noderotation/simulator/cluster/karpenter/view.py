@@ -4,8 +4,6 @@ Owns which of the two speaks for the machine while it comes up, and which machin
 in ``pkg/controllers/state/statenode.go`` and ``cluster.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from decimal import Decimal

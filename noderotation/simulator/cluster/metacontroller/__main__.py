@@ -4,8 +4,6 @@ Owns arguments, signals and log lines (stdout, one line each). Exit status 0 aft
 1 when one of its threads failed.
 """
 
-from __future__ import annotations
-
 import argparse
 import logging
 import signal

@@ -5,8 +5,6 @@ an unknown field or a field given twice is an error, and nothing of the answer i
 mode only wrong types are.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from dataclasses import dataclass

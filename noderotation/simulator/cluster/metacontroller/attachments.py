@@ -4,8 +4,6 @@ Owns that step of a sync, and the marks that Metacontroller puts on what it crea
 attachments are never changed (OnDelete), terminating ones are left alone.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from dataclasses import dataclass, field

@@ -7,12 +7,8 @@ subresource, tried again on a conflict. Leaves the rest of a controller's life t
 (AtomicStatusUpdate); the requests in tests/fixtures/metacontroller/policy-status.jsonl.
 """
 
-from __future__ import annotations
-
 import logging
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from noderotation.simulator.cluster.errors import ApiError, ClusterError, InvalidControllerError
 from noderotation.simulator.cluster.metacontroller.syncloop import (

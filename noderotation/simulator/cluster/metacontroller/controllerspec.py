@@ -6,10 +6,8 @@ that a controller never runs differently from what it asks for. Leaves the hooks
 :mod:`noderotation.simulator.cluster.metacontroller.webhookspec`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from noderotation.simulator.cluster.errors import InvalidControllerError
 from noderotation.simulator.cluster.metacontroller.webhookspec import (
@@ -21,7 +19,7 @@ from noderotation.simulator.cluster.metacontroller.webhookspec import (
 from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.selectors import Selector, selector_from
 
-ControllerKind: TypeAlias = Literal["DecoratorController", "CompositeController"]
+type ControllerKind = Literal["DecoratorController", "CompositeController"]
 
 DEFAULT_RESYNC: Final = 1800.0
 """Seconds; Metacontroller's own relist interval, which tells every parent again."""

@@ -4,10 +4,8 @@ Owns the cache of customize answers (per parent UID and generation, 20 minutes),
 related objects by rule, and the matching of events by the object's old AND new labels.
 """
 
-from __future__ import annotations
-
 import threading
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from noderotation.simulator.cluster.errors import ClusterError, HookCallError, RelatedNotSyncedError
 from noderotation.simulator.cluster.objects import (
@@ -30,7 +28,7 @@ if TYPE_CHECKING:
     from noderotation.simulator.cluster.metacontroller.clientgo.informer import Handler, Informer
     from noderotation.simulator.cluster.metacontroller.webhook import Hook
 
-Grouped: TypeAlias = dict[str, dict[str, Obj]]
+type Grouped = dict[str, dict[str, Obj]]
 """Objects by ``Kind.group/version``, then by ``namespace/name`` or ``name``."""
 
 LIFETIME: Final = 1200.0

@@ -4,12 +4,8 @@ Owns the order of the steps and the wake-up by an attachment. Leaves the rest of
 to :mod:`noderotation.simulator.cluster.metacontroller.syncloop`.
 """
 
-from __future__ import annotations
-
 import logging
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 from noderotation.simulator.cluster.metacontroller.attachments import manage, observed, wanted
 from noderotation.simulator.cluster.metacontroller.parentupdate import update_parent

@@ -4,13 +4,11 @@ Owns reading the token that a webhook is called with, once, as Metacontroller do
 controller is created or changed.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.errors import InvalidControllerError
@@ -27,7 +25,7 @@ if TYPE_CHECKING:
     from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
     from noderotation.simulator.cluster.metacontroller.webhookspec import SecretKey, WebhookSpec
 
-Dial: TypeAlias = Callable[[str, float, str], HttpTransport]
+type Dial = Callable[[str, float, str], HttpTransport]
 """URL, time-out and Authorization header to the way there."""
 SECRETS: Final = Resource("v1", "secrets", "Secret", namespaced=True)
 

@@ -3,8 +3,6 @@
 Owns where their objects are found, and which engine a controller gets.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from noderotation.simulator.cluster.apiclient import Resource

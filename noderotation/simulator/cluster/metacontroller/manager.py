@@ -5,15 +5,13 @@ labels or annotations change (that is when tokens are read again), and stopped w
 can't be started gets a CreateError Event and is tried again.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import threading
 import time
 from datetime import UTC, datetime
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from noderotation.simulator.cluster.errors import ClusterError
 from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
@@ -34,7 +32,7 @@ if TYPE_CHECKING:
 
     from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 
-ControllerKey: TypeAlias = tuple[str, str]
+type ControllerKey = tuple[str, str]
 """Kind and name."""
 WORKERS: Final = 5
 _STOP_SECONDS: Final = 1.0

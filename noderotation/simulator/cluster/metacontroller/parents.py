@@ -4,8 +4,6 @@ Owns the selection by kind, labels and annotations, and the way from an attachme
 that owns it. Versions of a kind don't matter, group and kind do.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from noderotation.simulator.cluster.objects import (

@@ -4,8 +4,6 @@ Owns that step of a sync: one update with the resourceVersion of the cache, only
 changes; a conflict, or a parent that is gone, ends the pass without an error.
 """
 
-from __future__ import annotations
-
 import copy
 from typing import TYPE_CHECKING, Literal
 

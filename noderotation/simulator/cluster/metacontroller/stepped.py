@@ -5,8 +5,6 @@ fresh as the last step. Everything else is what :mod:`.manager` runs with thread
 :class:`noderotation.simulator.cluster.controller.Controller`.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -5,8 +5,6 @@ one sync to :mod:`.decorator` and :mod:`.composite`. Has no thread, socket or cl
 tests drive it step by step; the threads that work on ``queue`` are in :mod:`.manager`.
 """
 
-from __future__ import annotations
-
 import logging
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
@@ -122,7 +120,7 @@ class SyncLoop(ABC):
         except TooManyRequestsError as error:
             _log.info("%s %s: %s", self.spec.name, key.shown, error)
             self.queue.add_after(key, error.after_seconds)
-        except (RelatedNotSyncedError, StoppedError):
+        except RelatedNotSyncedError, StoppedError:
             self.queue.add_rate_limited(key)
         except ClusterError as error:
             _log.warning("%s %s: failed to sync: %s", self.spec.name, key.shown, error)
@@ -138,7 +136,7 @@ class SyncLoop(ABC):
             return
         try:
             self._sync_parent(key, parent)
-        except (TooManyRequestsError, RelatedNotSyncedError, StoppedError):
+        except TooManyRequestsError, RelatedNotSyncedError, StoppedError:
             raise
         except ClusterError as error:
             self._context.recorder.warn(parent, "SyncError", f"Sync error: {error}")

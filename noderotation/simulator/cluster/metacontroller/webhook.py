@@ -5,8 +5,6 @@ times out is given up here and may go on running in the hook. Leaves the shapes 
 :mod:`noderotation.simulator.cluster.metacontroller.answers`.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time
@@ -15,7 +13,7 @@ from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol
 
 import urllib3
 from pydantic_core import to_json
@@ -28,8 +26,6 @@ if TYPE_CHECKING:
 
     from noderotation.simulator.cluster.objects import Obj
 
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
 
 _HEADERS: Final = {
     "User-Agent": "Go-http-client/1.1",
@@ -55,15 +51,15 @@ class Transport(Protocol):
         ...
 
 
-class Decode(Protocol[T_co]):
+class Decode[T](Protocol):
     """One of the decoders of :mod:`noderotation.simulator.cluster.metacontroller.answers`."""
 
-    def __call__(self, body: bytes, *, strict: bool) -> T_co:
+    def __call__(self, body: bytes, *, strict: bool) -> T:
         """Return the answer in a body, or raise HookCallError."""
         ...
 
 
-class Hook(Generic[T]):
+class Hook[T]:
     """One hook of one controller."""
 
     def __init__(
@@ -94,7 +90,7 @@ class Hook(Generic[T]):
     def _seconds(self, retry_after: str) -> int:
         try:
             return math.ceil((parsedate_to_datetime(retry_after) - self._now()).total_seconds())
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             # Neither a date nor a number is no time at all: asked again at once.
             digits = retry_after.removeprefix("-").removeprefix("+")
             return int(retry_after) if digits.isascii() and digits.isdecimal() else 0

@@ -4,8 +4,6 @@ Owns which fields of a hook are understood; any other one is refused, so that a 
 never called differently from what its controller asks for. The same for every kind of controller.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The ports of its Node that a Pod takes, as the scheduler's plugin NodePorts counts them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 

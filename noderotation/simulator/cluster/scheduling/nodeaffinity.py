@@ -5,10 +5,8 @@ Owns ``nodeSelector`` and node affinity; what preferred terms are worth is score
 ``scheduling/corev1/nodeaffinity/nodeaffinity.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from noderotation.simulator.cluster.selectors import Requirement
 
@@ -18,7 +16,7 @@ if TYPE_CHECKING:
 NODE_NAME_FIELD: Final = "metadata.name"
 """The one field that ``matchFields`` may name; as a requirement's key it means the Node's name."""
 
-Term: TypeAlias = tuple[Requirement, ...]
+type Term = tuple[Requirement, ...]
 """Conditions that hold together; beside the selectors' operators there are Gt and Lt."""
 
 

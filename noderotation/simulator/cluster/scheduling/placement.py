@@ -6,8 +6,6 @@ resources are not modelled, and nothing is scored. Seen in kube-scheduler v1.36.
 ``schedule_one.go`` (the Nodes that are not looked at), ``framework/types.go`` (FitError).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple

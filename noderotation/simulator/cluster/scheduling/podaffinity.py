@@ -5,8 +5,6 @@ Seen in kube-scheduler v1.36.3 ``framework/plugins/interpodaffinity/filtering.go
 ``framework/types.go`` (AffinityTerm).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass

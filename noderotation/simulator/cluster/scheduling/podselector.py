@@ -5,8 +5,6 @@ come from the Pod itself. Seen in Kubernetes v1.36.3: apimachinery ``LabelSelect
 ``pkg/registry/core/pod/strategy.go`` (applyMatchLabelKeysAndMismatchLabelKeys).
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from noderotation.simulator.cluster.objects import labels_of

@@ -6,18 +6,16 @@ apimachinery ``pkg/api/resource/quantity.go``, component-helpers ``resource/help
 (PodRequests, AggregateContainerRequests), ``pkg/apis/core/v1/defaults.go`` (SetDefaults_Pod).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from decimal import ROUND_UP, Context, Decimal
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from noderotation.simulator.cluster.objects import Obj
 
-Amounts: TypeAlias = Mapping[str, Decimal]
+type Amounts = Mapping[str, Decimal]
 """Resource names with their amounts; one that isn't there is zero."""
 
 NOTHING: Final[Amounts] = {}

@@ -8,8 +8,6 @@ v1.36.3 ``apis/config/v1/default_plugins.go`` (weights), ``framework/plugins/nod
 ``interpodaffinity/scoring.go``.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Sequence

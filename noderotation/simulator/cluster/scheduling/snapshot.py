@@ -5,8 +5,6 @@ to the callers where it comes from. Seen in kube-scheduler v1.36.3 ``framework/t
 and ``backend/cache`` (what counts as being on a Node).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final

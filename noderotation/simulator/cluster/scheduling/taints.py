@@ -4,8 +4,6 @@ Owns tolerations. Seen in k8s.io/api v0.36.3 ``core/v1/toleration.go`` and compo
 ``scheduling/corev1/helpers.go``; the operators Lt and Gt are an alpha feature, off by default.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final
 

@@ -4,8 +4,6 @@ Owns the counts per domain and the skew. Seen in kube-scheduler v1.36.3
 ``framework/plugins/podtopologyspread/filtering.go`` and ``common.go``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final

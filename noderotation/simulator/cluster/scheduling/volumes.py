@@ -4,8 +4,6 @@ Owns what the scheduler's plugins VolumeBinding and NodeVolumeLimits check of cl
 Nothing binds a claim here: one that isn't bound holds no Pod back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 

@@ -6,8 +6,6 @@ pkg/admission/plugin/namespace/lifecycle. A store without any Namespace is a sma
 every namespace exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from types import MappingProxyType

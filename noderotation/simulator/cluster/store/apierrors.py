@@ -4,8 +4,6 @@ Owns what each of them says and the ``details`` of its Status. Seen in: apimachi
 pkg/api/errors/errors.go; the bare 422 of a patch was seen on kube-apiserver v1.36.3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from http import HTTPStatus

@@ -4,8 +4,6 @@ Owns the translation to :class:`noderotation.simulator.cluster.apiclient.ApiClie
 change what they get, and watches that block in real time.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final

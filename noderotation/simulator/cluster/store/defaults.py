@@ -5,8 +5,6 @@ pkg/apis/core/v1/defaults.go and pkg/apis/apps/v1/defaults.go, Karpenter v1.14.1
 pkg/apis/crds/*.yaml, and our crds/rotationpolicies.yaml, which a test holds against this.
 """
 
-from __future__ import annotations
-
 from base64 import b64encode
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final

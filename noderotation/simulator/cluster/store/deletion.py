@@ -7,8 +7,6 @@ pkg/registry/core/pod/strategy.go (CheckGracefulDelete). A Pod's deletionTimesta
 ends, not when it was deleted.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final

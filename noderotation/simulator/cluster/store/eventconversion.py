@@ -4,8 +4,6 @@ Owns the translation of fields. Stored is the form of ``v1``. Seen in: kubernete
 pkg/apis/events/v1/conversion.go, pkg/apis/core/validation/events.go.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource

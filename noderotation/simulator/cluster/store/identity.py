@@ -3,8 +3,6 @@
 Owns that the same run gives the same ones: everything follows from the revision.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Final
 from uuid import UUID, uuid5

@@ -4,8 +4,6 @@ Owns the constants and three sets of exceptions. Seen in: pkg/registry/*/strateg
 v1.36.3 and the ``subresources`` of Karpenter's, Metacontroller's and our own CRDs.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from hooks import names

@@ -4,8 +4,6 @@ Owns what the namespace controller and the ``kubernetes`` finalizer do together.
 v1.36.3 pkg/registry/core/namespace/storage and pkg/controller/namespace/deletion.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from noderotation.simulator.cluster.apiclient import Resource

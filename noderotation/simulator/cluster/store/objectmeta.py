@@ -4,8 +4,6 @@ Owns the grammar of metadata. Seen in: apimachinery v0.36.3 pkg/api/validation/o
 pkg/api/validate/content.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

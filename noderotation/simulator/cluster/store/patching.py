@@ -5,8 +5,6 @@ with keys to :mod:`noderotation.simulator.cluster.store.strategic`. Seen in: api
 pkg/endpoints/handlers/patch.go, gopkg.in/evanphx/json-patch.v4.
 """
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from typing import Final
 

@@ -6,8 +6,6 @@ plugin/pkg/admission/defaulttolerationseconds, pkg/apis/core/validation/validati
 (validateResourceRequirements, ValidatePodUpdate), pkg/apis/core/v1/helper/qos.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -4,8 +4,6 @@ Owns the two grammars. Seen in: apimachinery v0.36.3 pkg/labels/selector.go (Par
 pkg/fields/selector.go, kubernetes v1.36.3 pkg/apis/core/v1/conversion.go (which fields exist).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ server keeps it in the quota's status. Seen in: kubernetes v1.36.3
 pkg/quota/v1/evaluator/core/pods.go, apiserver v0.36.3 pkg/admission/plugin/resourcequota.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 from decimal import Decimal

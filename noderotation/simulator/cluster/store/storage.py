@@ -4,19 +4,17 @@ Owns the revision, the order of lists, and waiting for a change; knows no rule o
 objects are never changed in place, so they can be handed out as they are.
 """
 
-from __future__ import annotations
-
 import threading
 from bisect import bisect_left, insort
 from collections.abc import Iterable
 from datetime import datetime
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
 from noderotation.simulator.cluster.store.apierrors import not_served
 
-Key: TypeAlias = tuple[str, str]
+type Key = tuple[str, str]
 
 
 class StoreEvent(NamedTuple):

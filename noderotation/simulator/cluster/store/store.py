@@ -4,8 +4,6 @@ Owns the lock and the order in which a write passes the rules; the rules themsel
 modules beside it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from datetime import datetime
 

@@ -4,8 +4,6 @@ Owns the keys of the lists that kubectl patches. Seen in: api v0.36.3 core/v1/ty
 (patchMergeKey), apimachinery v0.36.3 pkg/util/strategicpatch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final

@@ -5,8 +5,6 @@ writes, and generations. Seen in: apiserver v0.36.3 pkg/registry/rest/update.go,
 pkg/registry/*/strategy.go, apiextensions-apiserver v0.36.3 pkg/registry/customresource.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource

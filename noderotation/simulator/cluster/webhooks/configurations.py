@@ -4,8 +4,6 @@ Owns the defaults and the matching: rules, namespaceSelector, objectSelector. Se
 v0.36.3 ``pkg/admission/plugin/webhook/predicates`` and api v0.36.3 ``admissionregistration/v1``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from http import HTTPStatus

@@ -5,11 +5,9 @@ still. Seen in apiserver v0.36.3 ``pkg/admission/plugin/webhook/validating/dispa
 are called at once, here one after the other.
 """
 
-from __future__ import annotations
-
 import logging
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 from uuid import UUID, uuid5
 
 from noderotation.simulator.cluster.errors import ApiError, HookCallError
@@ -22,7 +20,7 @@ if TYPE_CHECKING:
     from noderotation.simulator.cluster.store.store import ObjectStore
     from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 
-Services: TypeAlias = dict[tuple[str, str, int], str]
+type Services = dict[tuple[str, str, int], str]
 """(namespace, name, port) of a Service to the URL where somebody stands for it on loopback.
 
 What kube-proxy and TLS do between the two is left out: whoever is called has to be told that it was

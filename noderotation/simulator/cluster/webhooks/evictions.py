@@ -5,8 +5,6 @@ Owns that order, and an Eviction as webhooks see it. Leaves the budget and the d
 ``pkg/registry/core/pod/storage/eviction.go``: webhooks are asked even about a Pod that isn't there.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING, Final
 

@@ -4,8 +4,6 @@ Owns its shape, and the managed fields that an object has when webhooks see it. 
 v0.36.3 ``pkg/endpoints/handlers/create.go`` and in the recording eviction-reviews.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final

@@ -5,8 +5,6 @@ recording eviction-reviews. Seen in apiserver v0.36.3 ``pkg/admission/plugin/web
 ``errors``.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 ``tests/real/node/README.md`` describes the method.
 """
 
-from __future__ import annotations
-
 import itertools
 import time
 from collections.abc import Iterator, Sequence

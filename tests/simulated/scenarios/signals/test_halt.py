@@ -1,7 +1,5 @@
 """A bad image on the embedded cluster: the metrics and the policy's status show the halt and its end."""
 
-from __future__ import annotations
-
 from unittest.mock import ANY
 
 import pytest

@@ -1,7 +1,5 @@
 """The storms find each broken promise. It takes minutes, so only ``make soak`` names this file."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,12 +1,10 @@
 """A change after the delete guard's last read cannot stop the delete. The rotation must still end cleanly."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport

@@ -1,15 +1,13 @@
 """A whole fleet in one window of four hours, at the pace of real machines, and no workload notices."""
 
-from __future__ import annotations
-
 import json
 import os
 from datetime import timedelta
 from random import Random
+from typing import override
 
 import click
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from noderotation.simulator.cluster.controller import Pace

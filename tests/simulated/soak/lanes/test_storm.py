@@ -1,7 +1,5 @@
 """A few storms of the many that ``make soak`` plays."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.soak.lanes.storm import (

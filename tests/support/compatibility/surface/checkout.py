@@ -1,7 +1,5 @@
 """Targets of make, and the fields of a RotationPolicy."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The commands with their flags, and the settings of the servers."""
 
-from __future__ import annotations
-
 from importlib.metadata import distribution
 from typing import Any
 

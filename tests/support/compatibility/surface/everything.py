@@ -1,7 +1,5 @@
 """All that people and programs name of this software, as it is today, in parts with a file each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, Final

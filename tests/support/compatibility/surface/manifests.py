@@ -3,8 +3,6 @@
 Some of it can't be changed at all once it is on a cluster, such as the selector of a Deployment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

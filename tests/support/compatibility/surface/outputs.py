@@ -1,7 +1,5 @@
 """What the commands print for programs: the members of their JSON, and the types of these."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

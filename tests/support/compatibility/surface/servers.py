@@ -1,7 +1,5 @@
 """Both servers on a stand-in for the API server: their routes, refusals and metrics."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """What is told of a course: Events, log lines with their members, and the reasons that metrics give."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Callable, Iterator, Mapping

@@ -1,10 +1,7 @@
 """The real control plane, with Karpenter's AWS provider in place of its KWOK provider."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-
-from typing_extensions import override
+from typing import override
 
 from tests.support.real.aws.isolation import start_provider
 from tests.support.real.aws.mock.zones import CLUSTER

@@ -1,7 +1,5 @@
 """Starts Karpenter's AWS provider in such a way that it cannot reach an AWS account."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Mapping
 from pathlib import Path

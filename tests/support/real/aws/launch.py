@@ -3,8 +3,6 @@
 The script first builds and downloads everything that needs the network. Its arguments are passed to pytest.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """The objects of an EKS cluster: the guide's example, its policy, and the usual DaemonSets."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from datetime import datetime
 

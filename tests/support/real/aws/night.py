@@ -1,8 +1,6 @@
 """The steps of one scenario, which has its own EC2NodeClass and one or more NodePools."""
 
-from __future__ import annotations
-
-from typing_extensions import override
+from typing import override
 
 from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.verdict.checks import complaints

@@ -1,7 +1,5 @@
 """Registers a Node for each instance, as its kubelet would. KWOK then keeps the Node Ready."""
 
-from __future__ import annotations
-
 import email
 import math
 import threading

@@ -1,7 +1,5 @@
 """The situations in which noderotation's purchase is compared with that of Karpenter's own drift."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

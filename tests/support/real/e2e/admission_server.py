@@ -3,8 +3,6 @@
 Owns the answer to one AdmissionReview, over TLS, on the address of a Service that nobody proxies.
 """
 
-from __future__ import annotations
-
 import json
 import ssl
 import threading
@@ -13,8 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-
-from typing_extensions import override
+from typing import override
 
 from tests.support.real.e2e.api import Object
 

@@ -4,8 +4,6 @@ Owns reads, small writes and watches of the test itself, all as administrator. T
 test never goes through here.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import threading
@@ -13,13 +11,13 @@ import time
 from collections.abc import Iterator, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import requests
 
 from noderotation.simulator.cluster.metacontroller.clientgo.streams import cut_off
 
-Object: TypeAlias = dict[str, Any]
+type Object = dict[str, Any]
 MERGE_PATCH = "application/merge-patch+json"
 APPLY_PATCH = "application/apply-patch+yaml"
 PATIENCE = 30

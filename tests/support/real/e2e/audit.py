@@ -4,8 +4,6 @@ Owns reading the log and the rights out of rendered manifests, and comparing the
 are to be granted is judged in ``tests/unit/repository/test_manifests.py``.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A NodePool with Karpenter's default consolidation, in which a move meets a fault."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 

@@ -4,8 +4,6 @@ Owns the order of starting and stopping, the flags, and the directory of logs. L
 to :mod:`.programs`, users to :mod:`.credentials`, and what runs on it to the tests.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import tempfile
@@ -13,7 +11,7 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from types import TracebackType
-from typing import ClassVar, Self, TypeAlias
+from typing import ClassVar, Self
 from urllib.parse import urlsplit
 
 from tests.support.real.e2e.api import Api
@@ -28,7 +26,7 @@ from tests.support.real.e2e.stages import write_stages
 ISSUER = "https://kubernetes.default.svc"
 THRIFTY = {"GOGC": "400"}
 """Memory is what a test's machine has, and processors what it lacks."""
-Begun: TypeAlias = tuple[Child, Callable[[], bool]]
+type Begun = tuple[Child, Callable[[], bool]]
 """A program that was started, and how to ask it whether it is healthy."""
 
 

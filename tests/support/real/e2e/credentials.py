@@ -4,8 +4,6 @@ Owns the files by which the API server knows its users and by which clients know
 accounts' tokens to the API server, which makes them on request.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 from pathlib import Path

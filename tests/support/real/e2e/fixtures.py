@@ -1,7 +1,5 @@
 """The fixtures of a run on a real control plane, and the hook that keeps the logs of a failure."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator
 
 import pytest

@@ -5,8 +5,6 @@ killed, faulty or listened to has its own pools, beside those of the others. Lea
 those who start them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

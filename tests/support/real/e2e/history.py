@@ -4,8 +4,6 @@ All watches of one API server count in the same revisions (etcd's), so changes o
 have one exact order, whichever watch told them first.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterable

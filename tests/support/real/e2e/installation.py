@@ -5,8 +5,6 @@ policy), the hook server with the shipped ServiceAccount's rights and nothing el
 it: a real Metacontroller when there is one, else the one of the simulator.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import secrets

@@ -4,8 +4,6 @@ Owns the one file that the provider is configured with. Source: karpenter v1.14.
 kwok/cloudprovider/helpers.go (``INSTANCE_TYPES_FILE_PATH``).
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from pathlib import Path

@@ -3,8 +3,6 @@
 Leaves forwarding and rules to :mod:`tests.support.scenarios.interposer`.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Keeps a time-out from hiding a safety violation, because a test that timed out is replayed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 

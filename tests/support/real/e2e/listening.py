@@ -3,8 +3,6 @@
 Owns the hand between the controllers and the hook server. Leaves the plane to :mod:`.stage`.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

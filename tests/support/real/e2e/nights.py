@@ -1,11 +1,8 @@
 """Plays several nights at the same time, each in its own NodePool, with the graceful drain."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from functools import partial
-from typing import TypeAlias
 
 from tests.support.real.e2e.bad_night import BadNight
 from tests.support.real.e2e.control_plane import ControlPlane
@@ -16,7 +13,7 @@ from tests.support.real.e2e.plays import Plays
 from tests.support.real.e2e.probes import probing
 from tests.support.real.e2e.stage import HookServer, RealStage
 
-Night: TypeAlias = Callable[[BadNight], None]
+type Night = Callable[[BadNight], None]
 
 
 @contextmanager

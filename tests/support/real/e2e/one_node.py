@@ -1,7 +1,5 @@
 """A real cluster with one node, for the tests that add admission policies to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

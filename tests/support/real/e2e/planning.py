@@ -4,8 +4,6 @@ Karpenter decides from the Pods that it saw when it began to plan. On a busy mac
 appear seconds later, and no object shows that delay.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from dataclasses import replace

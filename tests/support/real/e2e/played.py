@@ -4,8 +4,6 @@ Owns keeping them until they are compared with the same scenarios on the embedde
 writing them down for whoever wants to compare later.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

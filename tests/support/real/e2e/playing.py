@@ -3,12 +3,9 @@
 Leaves to :mod:`.test_scenarios` which are played when, and to :mod:`.stage` what a stage is.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
-from typing import TypeAlias
 
 from noderotation.simulator.verdict.history import Change
 from tests.support.real.e2e.invariants import checked_on_timeout
@@ -16,7 +13,7 @@ from tests.support.real.e2e.played import keep
 from tests.support.real.e2e.stage import RealStage, is_long_run
 from tests.support.scenarios.registry import Beside, Scenario, scenarios
 
-OnStage: TypeAlias = Callable[[Scenario, str], AbstractContextManager[RealStage]]
+type OnStage = Callable[[Scenario, str], AbstractContextManager[RealStage]]
 """A scenario, and what its stage is called, to that stage."""
 
 

@@ -3,8 +3,6 @@
 Owns beginning and ending them. What is played is the caller's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 

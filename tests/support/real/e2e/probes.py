@@ -4,8 +4,6 @@ A KWOK stage sees only the Pod, so it cannot simulate a bad node image. This kub
 annotations as the kubelets of the embedded cluster.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

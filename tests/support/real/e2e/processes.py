@@ -4,8 +4,6 @@ Owns starting one program with its own log and process group, and ending it: ask
 the last resort. Leaves to :mod:`.control_plane` in which order that happens.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import shutil

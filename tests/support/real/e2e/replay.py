@@ -6,8 +6,6 @@ its own pytest process and on a new control plane. Tests without a control plane
 teardown, are never replayed.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Generator

@@ -3,21 +3,18 @@
 Owns what runs there; leaves the comparison to :mod:`.test_same_plot`.
 """
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ProcessPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TypeAlias
 
 from noderotation.simulator.verdict.history import Change
 from tests.support.scenarios.embedded_stage import EmbeddedStage
 from tests.support.scenarios.registry import scenarios
 
-Retold: TypeAlias = Mapping[str, Future[Sequence[Change]]]
+type Retold = Mapping[str, Future[Sequence[Change]]]
 """Scenario's name to what becomes its history."""
 
 LAST = 5

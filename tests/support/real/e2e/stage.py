@@ -4,8 +4,6 @@ Owns what a scenario may do on it: :class:`RealStage`, one for each scenario, an
 behind an interposer, which those share that leave it alone. Leaves the plane to :mod:`.control_plane`.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 Owns the one file that KWOK is configured with.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -4,8 +4,6 @@ Owns driving: asking for the rotation, holding a budget shut for a while, waitin
 the judgement to :mod:`.checks`.
 """
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Objects that exist for a part of a test: admission policies, and the Pods that show an installation."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

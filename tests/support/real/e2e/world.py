@@ -3,8 +3,6 @@
 Leaves what it consists of to :mod:`tests.support.scenarios.world`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

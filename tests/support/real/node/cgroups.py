@@ -1,7 +1,5 @@
 """Child cgroups for a run, so that the containers stay within the caller's limits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path

@@ -1,15 +1,12 @@
 """A DNS server that gives Pods the addresses of Services, as in ``NAME.NAMESPACE.svc``."""
 
-from __future__ import annotations
-
 import socket
 import socketserver
 import struct
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-
-from typing_extensions import override
+from typing import override
 
 from tests.support.real.e2e.api import Api
 from tests.support.real.node import layout

@@ -4,8 +4,6 @@ The script first builds everything that needs the network. It then starts pytest
 and finally removes the processes, cgroups and files of the run. Its arguments are passed to pytest.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

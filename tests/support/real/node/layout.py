@@ -1,7 +1,5 @@
 """The addresses and files on which the launcher and the tests agree."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Karpenter's KWOK provider only creates Node objects. KWOK itself does not run he
 Node gets a machine with an empty image store, and the machine is killed when its Node is deleted.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

@@ -1,7 +1,5 @@
 """A NodePool with one real node, which runs the only Pod of a Deployment."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass

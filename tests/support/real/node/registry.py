@@ -3,8 +3,6 @@
 Three addresses serve the same images: a fast one, a throttled one, and one that requires a password.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import io

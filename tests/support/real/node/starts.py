@@ -1,7 +1,5 @@
 """Records every start of a workload image. The image's program sends the name of its Pod."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 

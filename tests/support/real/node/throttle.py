@@ -1,7 +1,5 @@
 """A TCP proxy on loopback that limits the download rate, so that a registry is as slow as a distant one."""
 
-from __future__ import annotations
-
 import select
 import socket
 import socketserver
@@ -9,8 +7,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-
-from typing_extensions import override
+from typing import override
 
 
 @contextmanager

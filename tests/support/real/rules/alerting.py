@@ -1,7 +1,5 @@
 """Provides sample NodePool states, and a helper that checks which alerts fire and what they say."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta

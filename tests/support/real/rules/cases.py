@@ -1,7 +1,5 @@
 """The series and the expected alerts that the tests of several alerts share."""
 
-from __future__ import annotations
-
 from tests.support.real.rules.alerting import Fired
 from tests.support.real.rules.promtool import POOL
 

@@ -3,8 +3,6 @@
 The values come from the servers' own metrics code, so the rules are tested on what the servers export.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import os

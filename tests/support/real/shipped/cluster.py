@@ -1,7 +1,5 @@
 """A cluster as a new user has it: Karpenter, a pool with work, a node for controllers, nothing of ours."""
 
-from __future__ import annotations
-
 import json
 
 from tests.support.hook_calls.mergepatch import merged

@@ -1,7 +1,5 @@
 """The pages that the tests follow as a new user would, and what they need between the steps."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from tests.support.real.shipped.shell import Shell

@@ -1,10 +1,9 @@
 """The image, built by ``make image`` without any registry: on a base that debootstrap makes once."""
 
-from __future__ import annotations
-
 import ast
 import json
 import os
+import shutil
 import ssl
 import sys
 from dataclasses import dataclass
@@ -16,6 +15,8 @@ from tests.support.real.e2e.programs import cache_directory
 from tests.support.real.shipped.shell import VERSION, output
 
 SUITE = "trixie"
+LIBRARIES_OF_PYTHON = ("libexpat1", "libffi8", "libsqlite3-0")
+"""What a Python that was built from source loads, beyond the libraries of a minimal Debian."""
 BASE = "localhost/base"
 NAME = "registry.example.com/noderotation-hooks"
 """As in the docs. Nothing is pushed or pulled."""
@@ -56,6 +57,7 @@ def build_in_store(folder: Path) -> tuple[tuple[str, ...], str]:
     env = ("env", *store_variables(folder))
     empty = output(*env, "buildah", "from", "scratch")
     output(*env, "buildah", "add", empty, _base(folder), "/")
+    _add_this_python(Path(output(*env, "buildah", "mount", empty)))
     output(*env, "buildah", "commit", "--rm", empty, BASE)
     output(
         *env,
@@ -72,18 +74,29 @@ def build_in_store(folder: Path) -> tuple[tuple[str, ...], str]:
 
 
 def _base(folder: Path) -> Path:
-    """Debian with Python as an archive, from where this machine gets its own packages."""
-    archive = cache_directory(os.environ) / f"base-{SUITE}.tar"
+    """Debian as an archive, from where this machine gets its own packages."""
+    archive = cache_directory(os.environ) / f"debian-{SUITE}.tar"
     if not archive.exists():
         mirrors = output("apt-get", "indextargets", "--format=$(REPO_URI)", "Label: Debian").split()
         tree, part = folder / SUITE, archive.with_suffix(f".{os.getpid()}")
-        packages = "--include=python3,python3-venv,ca-certificates"
+        packages = f"--include=ca-certificates,{','.join(LIBRARIES_OF_PYTHON)}"
         output("debootstrap", "--variant=minbase", packages, SUITE, tree, *mirrors[:1])
         needless = ("dev", "var/cache/apt", "var/lib/apt", "usr/share/locale", "usr/share/man")
         archive.parent.mkdir(parents=True, exist_ok=True)
         output("tar", "-cf", part, "-C", tree, *(f"--exclude=./{one}/*" for one in needless), ".")
         part.rename(archive)
     return archive
+
+
+def _add_this_python(root: Path) -> None:
+    """Copy the installation of the Python that runs the tests, because Debian's is too old."""
+    home = Path(sys.base_prefix).resolve()
+    assert home != Path("/usr"), (
+        "needs a Python with a directory of its own, for example from pyenv or conda-forge."
+        " Run `make clean`, and pass that Python as PYTHON."
+    )
+    shutil.copytree(home, root / home.relative_to("/"), symlinks=True, dirs_exist_ok=True)
+    (root / "usr/bin/python3").symlink_to(home / "bin/python3")
 
 
 def _pip_as_here(folder: Path) -> str:

@@ -5,8 +5,6 @@ account, in the image's read-only root file system. Metacontroller runs on the m
 Pod's service account. There is no network of Pods: each server listens on a loopback address.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import random

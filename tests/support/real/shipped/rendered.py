@@ -1,7 +1,5 @@
 """Reads the objects that Helm or kustomize has rendered."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

@@ -1,7 +1,5 @@
 """Running programs, and finding what the docs tell to type."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import textwrap

@@ -1,7 +1,5 @@
 """The clusters whose pages the layout tests open."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from tests.support.forecast.dumps import KEPT, Object, fleet, node, pod, policy, pool

@@ -1,7 +1,5 @@
 """A scenario with the rarer kinds of controller, each of which needs its own permission to be read."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.queries import PREFIX, annotation, is_ready
 from tests.support.scenarios.driver import begin
 from tests.support.scenarios.manifests import Shape, job, lodgers

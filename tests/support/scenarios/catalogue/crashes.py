@@ -1,11 +1,8 @@
 """The hook server dies, its answers get lost, the API server is away."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TypeAlias
 
 from hooks import names
 from noderotation.simulator.verdict.lifecycle import (
@@ -20,7 +17,7 @@ from tests.support.scenarios.manifests import Shape
 from tests.support.scenarios.registry import Beside, scenario
 from tests.support.scenarios.stage import LONGEST, Stage
 
-Spot: TypeAlias = Callable[[RotationDriver, str, Action], Rule]
+type Spot = Callable[[RotationDriver, str, Action], Rule]
 """The rule that kills at one spot in the rotation of a claim."""
 DOWN = 0.5
 """Seconds for which the hook server stays dead."""

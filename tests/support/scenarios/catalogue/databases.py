@@ -1,7 +1,5 @@
 """A scenario with a database whose primary has a PDB of its own. The scenario plays the operator."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.objects import name_of, uid_of
 from noderotation.simulator.verdict.lifecycle import all_replaced
 from noderotation.simulator.verdict.queries import is_ready, node_of

@@ -1,7 +1,5 @@
 """What is asked of a successor, in pools whose nodes aren't all alike."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.capacity import parse_amount
 from noderotation.simulator.verdict.lifecycle import all_replaced, one_new_node_each
 from tests.support.scenarios.catalogue.surges import ONE_NODE

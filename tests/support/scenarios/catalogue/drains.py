@@ -1,7 +1,5 @@
 """What holds a drain up."""
 
-from __future__ import annotations
-
 from tests.support.scenarios.driver import begin
 from tests.support.scenarios.manifests import Shape
 from tests.support.scenarios.registry import scenario

@@ -1,7 +1,5 @@
 """Deadlines: Karpenter's own expiry, and the fallback that comes before it."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from noderotation.simulator.verdict.deadlines import before_the_deadline

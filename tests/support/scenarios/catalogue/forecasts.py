@@ -1,7 +1,5 @@
 """A plan, and then what really happens."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from noderotation.forecast.model.engine.simulated_node import Assumptions

@@ -4,11 +4,9 @@ A freeze holds a rotation until its delete; the other three only keep the next o
 for a fallback: each of them withdraws it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from tests.support.scenarios.catalogue.endings import FALLBACK, WITHOUT_A_SURGE
 from tests.support.scenarios.driver import RotationDriver, begin
@@ -18,7 +16,7 @@ from tests.support.scenarios.registry import scenario
 from tests.support.scenarios.stage import Stage
 from tests.support.scenarios.world import World
 
-Turn: TypeAlias = Callable[[RotationDriver], None]
+type Turn = Callable[[RotationDriver], None]
 
 
 class Gate(NamedTuple):

@@ -1,7 +1,5 @@
 """Hosts that aren't fit to be the successor, and what becomes of them."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.queries import is_leaving
 from tests.support.scenarios.catalogue.surges import NEVER, ONE_NODE
 from tests.support.scenarios.driver import COUNTING, RotationDriver, begin

@@ -1,7 +1,5 @@
 """Several rotations of a pool at once, nodes that have drifted, and pools without a spare node."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.controllers import kubelets
 from noderotation.simulator.verdict.queries import anchors, has_condition
 from noderotation.simulator.verdict.rotations import most_at_once

@@ -1,7 +1,5 @@
 """Nodes that are targets of a load balancer."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from noderotation.simulator.verdict.queries import PREFIX

@@ -1,7 +1,5 @@
 """Scenarios with the MoveFirst strategy. Those with the graceful drain are in ``real/e2e/drain``."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
 from noderotation.simulator.cluster.controllers.podstatus import is_pull_failing
 from noderotation.simulator.cluster.objects import name_of, uid_of

@@ -1,7 +1,5 @@
 """Scenarios in which workloads must not be worse off than with Karpenter alone."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """What operators ask for, and what they do with their own hands."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.case import CORDON, OperatorMark
 from noderotation.simulator.verdict.case import DO_NOT_DISRUPT as DO_NOT_DISRUPT_MARK
 from noderotation.simulator.verdict.lifecycle import all_replaced

@@ -1,7 +1,5 @@
 """What happens to a rotation when the word of its policy changes."""
 
-from __future__ import annotations
-
 from tests.support.scenarios.driver import RotationDriver, begin
 from tests.support.scenarios.manifests import Shape
 from tests.support.scenarios.policies import ALWAYS_OPEN, closed_window, policy

@@ -1,7 +1,5 @@
 """Whole NodePools: two at once, one that goes, one that has nothing to do."""
 
-from __future__ import annotations
-
 import sys
 
 from noderotation.simulator.verdict.deadlines import before_the_deadline

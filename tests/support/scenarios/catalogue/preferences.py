@@ -1,7 +1,5 @@
 """Pods that prefer to be apart, on nodes that have room for all of them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from noderotation.simulator.verdict.queries import is_leaving, is_ready

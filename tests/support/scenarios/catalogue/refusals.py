@@ -1,7 +1,5 @@
 """Rotations that never start, or not yet."""
 
-from __future__ import annotations
-
 from math import ceil
 
 from noderotation.simulator.verdict.capacity import parse_amount

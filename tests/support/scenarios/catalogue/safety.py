@@ -1,7 +1,5 @@
 """Scenarios in which a rotation would harm workloads, and must wait, roll back or halt instead."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from noderotation.simulator.cluster.objects import name_of

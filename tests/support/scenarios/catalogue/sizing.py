@@ -1,7 +1,5 @@
 """What a successor must be like, and when there is no room for one."""
 
-from __future__ import annotations
-
 from tests.support.scenarios.catalogue.endings import WITHOUT_A_SURGE
 from tests.support.scenarios.driver import RotationDriver, begin
 from tests.support.scenarios.manifests import Shape

@@ -1,7 +1,5 @@
 """Successors that don't come up, or don't stay up."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.lifecycle import all_replaced, one_new_node_each
 from tests.support.scenarios.driver import PLACEHOLDERS, begin
 from tests.support.scenarios.manifests import NAMESPACE, Shape

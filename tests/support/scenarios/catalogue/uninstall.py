@@ -1,7 +1,5 @@
 """The software is taken off the cluster."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.lifecycle import all_replaced, marks_go_with_the_anchor
 from noderotation.simulator.verdict.queries import PREFIX
 from tests.support.scenarios.driver import begin

@@ -3,8 +3,6 @@
 Owns the comparison, and what repeating a call must not change.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tests.support.scenarios.signals.expected import EXPECTED, MOMENTS

@@ -4,15 +4,12 @@ Owns the proxy between Metacontroller and the hook server, and catching the log,
 whole process here. Leaves the cluster to :mod:`tests.support.scenarios.embedded_stage`.
 """
 
-from __future__ import annotations
-
 import io
 import sys
 from collections.abc import Mapping, Sequence
-from typing import Self
+from typing import Self, override
 
 import structlog
-from typing_extensions import override
 
 from hooks.telemetry.log import configure
 from tests.support.scenarios.embedded_hooks import TOKEN

@@ -4,8 +4,6 @@ TIME stands for a moment, SPAN for a span of time, POOL, POD and claims by numbe
 for what is the cluster's own (a scheduler's words, sizes of machines, counts of Pods).
 """
 
-from __future__ import annotations
-
 from tests.support.checkout import FIXTURES
 from tests.support.scenarios.signals.scenario import Moment, PoolSignals
 

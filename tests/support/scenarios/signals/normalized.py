@@ -4,8 +4,6 @@ Owns what is left out (request ids, a scheduler's own words, how many nodes ther
 stands for a name, a moment and a span of time. Each Event and each line is one text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 

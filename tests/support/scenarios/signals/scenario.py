@@ -4,8 +4,6 @@ Owns the scenes and the moments at which gauges and status are looked at. What h
 :mod:`.expected`. It plays on any cluster that has a stage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta

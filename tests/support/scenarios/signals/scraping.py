@@ -3,8 +3,6 @@
 Owns the wire formats. What is made of them is in :mod:`.normalized`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Terminals of the tests' own, and what was written on them."""
 
-from __future__ import annotations
-
 import io
 
 from rich.console import Console

@@ -3,8 +3,6 @@
 Owns the changes; the clock begins half a minute before the window of Saturday night.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

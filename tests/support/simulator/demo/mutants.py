@@ -1,7 +1,5 @@
 """The mutants that the demo is run with. Each must break one of its promises."""
 
-from __future__ import annotations
-
 from tests.support.mutants import DRAIN_MUTANTS, MORE_MUTANTS, MUTANTS, Mutant, Substitution
 
 EVERY = (*MUTANTS, *MORE_MUTANTS, *DRAIN_MUTANTS)

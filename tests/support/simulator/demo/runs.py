@@ -3,8 +3,6 @@
 Owns the command line and what is left of a run. The package is the installed one, or a copy of it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,11 +4,8 @@ Most faults show in the first rotations, and the others would show them again. T
 own, on the history until then.
 """
 
-from __future__ import annotations
-
+from typing import override
 from unittest.mock import patch
-
-from typing_extensions import override
 
 from noderotation.commands.main import main
 from noderotation.simulator.demo import manifests

@@ -1,7 +1,5 @@
 """Steps that break a promise, to be put into a good rotation."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.history import Object
 from tests.support.simulator.verdict import histories
 from tests.support.simulator.verdict.histories import (

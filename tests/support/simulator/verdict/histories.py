@@ -4,8 +4,6 @@ Owns a good rotation step by step; a test leaves steps out, swaps them, or puts 
 is told on Saturday 2026-01-03, from 01:00 UTC on, an hour into the window.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Builds handwritten histories in which workloads move, for the checks of workload safety."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

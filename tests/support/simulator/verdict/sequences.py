@@ -1,7 +1,5 @@
 """Builds histories in which one rotation follows another."""
 
-from __future__ import annotations
-
 from tests.support.simulator.verdict import histories
 from tests.support.simulator.verdict.histories import POOL, HistoryBuilder
 

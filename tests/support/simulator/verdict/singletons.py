@@ -1,7 +1,5 @@
 """Histories of a Deployment with one Pod, behind a Service."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from noderotation.simulator.verdict.history import Object

@@ -1,7 +1,5 @@
 """``python -m tests.support.soak.lanes``: one storm after the other, each on a line with its seed."""
 
-from __future__ import annotations
-
 import gc
 import logging
 import sys

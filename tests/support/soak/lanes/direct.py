@@ -3,16 +3,13 @@
 So a rotation is cheap, and a seed decides everything, also what falls between two calls of a pass.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from types import MappingProxyType
-from typing import Self
+from typing import Self, override
 from urllib.parse import urlsplit
 
-from typing_extensions import override
 from werkzeug.test import Client
 
 from hooks import names

@@ -1,16 +1,14 @@
 """Two replicas on an unkind network: lost answers, conflicts, stale caches, late calls, deaths."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta
 from random import Random
 from threading import current_thread
+from typing import override
 
 from pydantic_core import from_json, to_json
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster import transport

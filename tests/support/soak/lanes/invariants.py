@@ -1,11 +1,8 @@
 """What must hold after every change, whatever operators and faults do."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-
-from typing_extensions import override
+from typing import override
 
 from hooks import names
 from noderotation.simulator.verdict.budgets import budgets_kept, is_sent_away

@@ -1,12 +1,8 @@
 """The deeds that make the moves of a storm stop or go back. They need the embedded cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
-from typing import ClassVar
-
-from typing_extensions import override
+from typing import ClassVar, override
 
 from hooks import names
 from noderotation.simulator.cluster.apiclient import Resource

@@ -1,7 +1,5 @@
 """Rules of parallel rotations and of moves, and the software without them."""
 
-from __future__ import annotations
-
 from tests.support.mutants import Mutant, Substitution
 
 

@@ -1,12 +1,9 @@
 """What people do to a pool at any moment. Each deed lasts until its ``yield`` and is undone after it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from random import Random
-from typing import TypeAlias
 
 from hooks import names
 from noderotation.simulator.cluster.objects import name_of
@@ -24,7 +21,7 @@ from tests.support.scenarios.manifests import NAMESPACE
 from tests.support.scenarios.policies import ALWAYS_OPEN, closed_window, stamp
 from tests.support.scenarios.stage import Object
 
-Deed: TypeAlias = Callable[["Operators", RotationDriver], Iterator[None]]
+type Deed = Callable[["Operators", RotationDriver], Iterator[None]]
 
 
 @dataclass

@@ -1,13 +1,10 @@
 """Pools drawn by lot are renewed over and over while operators meddle; then all must come to rest."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import ExitStack
 from random import Random
-
-from typing_extensions import override
+from typing import override
 
 from hooks import names
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER

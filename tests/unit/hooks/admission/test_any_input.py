@@ -1,7 +1,5 @@
 """Any bytes get an answer, and so does whatever stands in a review or in an object that it is about."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The webhook of evictions: what holds for all of its fixtures."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What a process remembers: it bounds a denial when the annotations don't, and nothing else."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """What holds for every review: an answer in time, one rollout for two at once, and no harm by a defect."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

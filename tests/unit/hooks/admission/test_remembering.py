@@ -1,7 +1,5 @@
 """What a process remembers bounds a denial, whoever takes the annotations away or forbids to read them."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

@@ -1,14 +1,11 @@
 """What a request must be: from somebody who may ask, JSON, and whole."""
 
-from __future__ import annotations
-
 import io
 from base64 import b64encode
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from hooks.app.checks import HookToken

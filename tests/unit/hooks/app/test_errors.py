@@ -1,7 +1,5 @@
 """The table from error to HTTP status, and what is logged."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

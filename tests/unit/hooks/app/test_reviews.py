@@ -1,7 +1,5 @@
 """Reviews: over TLS, without a token, and what can wait until the answer is out."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Which path is answered by what, for how long, and what is measured of it."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.app.routes import ARRIVAL_TIME_KEY

@@ -1,7 +1,5 @@
 """One stand-in API server for each test, and a connection to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every answer of the API server is a JSON object or one of our errors."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Writes of a pass: in order, guarded, retried on conflict, and what becomes of an Event."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Lists are compressed, and only the commands wait for a busy API server."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from dataclasses import replace

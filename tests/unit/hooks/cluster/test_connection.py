@@ -1,7 +1,5 @@
 """What goes over the wire: the token, the time-outs, and nothing twice that must not be."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Each call to the API server is counted once, by what came of it."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 

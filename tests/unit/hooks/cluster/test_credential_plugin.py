@@ -1,7 +1,5 @@
 """Credential plugins are run as kubectl runs them. Each plugin here is a real program."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

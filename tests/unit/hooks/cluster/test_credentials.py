@@ -1,7 +1,5 @@
 """Finding the cluster as kubectl does, and proving who we are with whatever is valid now."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The dry-run client sends no write without the dry-run option."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.cluster.connection import Connection

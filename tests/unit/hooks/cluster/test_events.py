@@ -1,14 +1,11 @@
 """Events are created once, and neither their API nor their number holds up a pass."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from typing import Self
+from typing import Self, override
 
 import pytest
-from typing_extensions import override
 
 from hooks.cluster import events as module
 from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable

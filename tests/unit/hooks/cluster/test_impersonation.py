@@ -1,7 +1,5 @@
 """A kubeconfig's ``as`` fields reach the API server in the headers that kubectl sends."""
 
-from __future__ import annotations
-
 import re
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The cluster as an operator's commands see it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

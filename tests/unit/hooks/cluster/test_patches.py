@@ -1,7 +1,5 @@
 """JSON Patches: what is asked for, nothing else, and only on the object as it was seen."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import jsonpatch

@@ -1,7 +1,5 @@
 """The preflight says in one line what is missing, and asks with no more rights than passes need."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Reaches an API server through HTTP and SOCKS5 proxies on the loopback address, as kubectl does."""
 
-from __future__ import annotations
-
 import base64
 import os
 import select
@@ -14,11 +12,11 @@ from http.client import parse_headers
 from http.server import HTTPServer
 from pathlib import Path
 from socketserver import StreamRequestHandler, ThreadingTCPServer
+from typing import override
 
 import pytest
 import trustme
 from click.testing import CliRunner
-from typing_extensions import override
 
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access

@@ -1,7 +1,5 @@
 """Live reads become values of the rotation's vocabulary, or an error that names the object."""
 
-from __future__ import annotations
-
 import time
 from datetime import UTC, datetime
 from typing import Any

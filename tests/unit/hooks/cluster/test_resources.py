@@ -1,7 +1,5 @@
 """A name from an annotation or a request can't lead a path anywhere else."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.cluster.errors import NotFound

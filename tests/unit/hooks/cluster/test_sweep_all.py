@@ -1,7 +1,5 @@
 """The sweep for uninstalling: nothing of ours is left, and all of the operators' is."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.cluster.connection import Connection

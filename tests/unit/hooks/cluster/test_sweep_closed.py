@@ -1,7 +1,5 @@
 """Tests that the sweeps remove the taint, the label and the annotation of a closed Node."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """The sweep for uninstalling, on Deployments: the graceful drain's annotations go, no more."""
 
-from __future__ import annotations
-
 import copy
 from datetime import UTC, datetime
 from unittest.mock import ANY

@@ -1,7 +1,5 @@
 """Tests the uninstall and the cleanup at startup in every state of a move and of a return."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Iterator

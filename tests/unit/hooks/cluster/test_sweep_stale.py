@@ -1,7 +1,5 @@
 """The sweep at the start: only what no anchor refers to goes."""
 
-from __future__ import annotations
-
 import copy
 from datetime import UTC, datetime
 

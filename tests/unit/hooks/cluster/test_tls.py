@@ -1,24 +1,18 @@
 """Connects over real TLS to an API server whose CA has no key identifier."""
 
-from __future__ import annotations
-
 import base64
-import shutil
 import socket
 import ssl
-import subprocess
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing
 from http.server import HTTPServer
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 import trustme
 import urllib3
 
-import hooks
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import ClusterAccess, find_access
 from hooks.cluster.errors import Unavailable
@@ -37,12 +31,6 @@ class Ipv6Server(HTTPServer):
     """An HTTP server on an IPv6 address."""
 
     address_family = socket.AF_INET6
-
-
-@pytest.fixture(autouse=True)
-def defaults_of_python_3_13(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make urllib3 choose the TLS defaults of the image's Python, whichever Python runs the tests."""
-    monkeypatch.setattr("urllib3.util.ssl_.sys", SimpleNamespace(version_info=(3, 13, 0)))
 
 
 @pytest.fixture
@@ -97,7 +85,7 @@ def major(access: ClusterAccess) -> object:
         return connection.get("/version")["major"]
 
 
-def test_the_defaults_of_python_3_13_reject_the_ca(ca: OldCa, serve: Serve) -> None:
+def test_the_defaults_of_urllib3_reject_the_ca(ca: OldCa, serve: Serve) -> None:
     url = f"https://{HOST}:{serve(ca.issue(HOST))}"
     with (
         urllib3.PoolManager(ca_certs=str(ca.file), retries=False) as plain,
@@ -197,34 +185,3 @@ def test_a_current_ca_is_not_reported_unless_the_file_also_has_an_old_one(ca: Ol
     file.write_text("no certificate")
     with pytest.raises(ssl.SSLError):
         ca_lacks_key_identifier(file)
-
-
-ON_ANOTHER_PYTHON = """
-import sys
-url, ca, *paths = sys.argv[1:]
-sys.path += paths
-import urllib3
-from hooks.cluster.tls import verify_like_kubectl
-for prepare in (id, verify_like_kubectl):
-    manager = urllib3.PoolManager(ca_certs=ca, retries=False)
-    prepare(manager)
-    try:
-        print(manager.request("GET", url).status)
-    except urllib3.exceptions.SSLError as error:
-        print(error.args[0].verify_message)
-"""
-
-
-def python_3_13() -> str:
-    """Return a Python 3.13 from pyenv or from PATH, or skip the test."""
-    of_pyenv = Path.home().glob(".pyenv/versions/3.13*/bin/python")
-    found = next(map(str, of_pyenv), None) or shutil.which("python3.13")
-    return found or pytest.skip("Python 3.13 is not installed")
-
-
-def test_the_real_python_3_13_accepts_the_ca(ca: OldCa, serve: Serve) -> None:
-    url = f"https://{HOST}:{serve(ca.issue(HOST))}"
-    paths = [Path(str(package.__file__)).parents[1] for package in (hooks, urllib3)]
-    command = [python_3_13(), "-IB", "-c", ON_ANOTHER_PYTHON, url, ca.file, *paths]
-    done = subprocess.run(list(map(str, command)), capture_output=True, text=True, check=False)
-    assert done.stdout.splitlines() == ["Missing Authority Key Identifier", "200"], done.stderr

@@ -1,7 +1,5 @@
 """The verbs of a pass, as they go over the wire."""
 
-from __future__ import annotations
-
 import inspect
 import math
 from collections.abc import Callable

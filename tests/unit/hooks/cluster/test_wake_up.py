@@ -1,7 +1,5 @@
 """Tests how a starting hook server asks Metacontroller for a sync."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
 

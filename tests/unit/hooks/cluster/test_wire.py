@@ -1,7 +1,5 @@
 """Nothing is sent twice that must not be, no library's error gets out, and nothing piles up."""
 
-from __future__ import annotations
-
 import gc
 import threading
 import time

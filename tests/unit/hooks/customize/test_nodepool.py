@@ -1,7 +1,5 @@
 """What the customize hook asks Metacontroller to send along."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from typing import Any

@@ -1,13 +1,11 @@
 """What has gone wrong with webhooks of this kind, as courses of events on the model of a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import timedelta
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from hooks.drain.model import Deployment, Owner, Review, Strategy
 from hooks.drain.progress import next_step

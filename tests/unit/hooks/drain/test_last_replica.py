@@ -1,7 +1,5 @@
 """With protectLastReplica, a drain keeps one Pod of a Deployment with several replicas."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

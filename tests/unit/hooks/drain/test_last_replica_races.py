@@ -1,7 +1,5 @@
 """Interleaves concurrent evictions at every API call, while nodes are cordoned and Pods come and go."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from queue import SimpleQueue

@@ -5,8 +5,6 @@ knows neither the rows nor their order. A table with a row less, or with two row
 round, must then give itself away somewhere.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -308,7 +306,7 @@ def disagrees() -> bool:
             for case, reason in MIXED
             for found in [judged(case)]
         )
-    except (LookupError, AttributeError, RuntimeError):
+    except LookupError, AttributeError, RuntimeError:
         return True
 
 

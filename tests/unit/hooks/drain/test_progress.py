@@ -1,7 +1,5 @@
 """Each row of what a sync does with a tracked Deployment, the whole step compared."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 

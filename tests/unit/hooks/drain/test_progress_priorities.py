@@ -1,7 +1,5 @@
 """Every combination of what the rows of a sync ask, against the same rules in other words."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from datetime import datetime, timedelta

@@ -7,17 +7,14 @@ that goes from 1 to 2 and back, Pods that break for good, time that passes. Ther
 a sync; :class:`DrainsThatLoseAnnotations` also takes any of ours away at any moment.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from random import Random
-from typing import Final, TypeVar
+from typing import Final, override
 
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
-from typing_extensions import override
 
 from hooks import names
 from hooks.admission.memory import DenialMemory
@@ -95,10 +92,9 @@ SYNCS: Final = 13
 MOVES: Final = 18
 """Of twenty steps of a walk, up to which each kind goes."""
 ROUND: Final = timedelta(seconds=10)
-T = TypeVar("T")
 
 
-def pick(things: list[T], at: int) -> T:
+def pick[T](things: list[T], at: int) -> T:
     return things[at % len(things)]
 
 

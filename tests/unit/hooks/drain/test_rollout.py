@@ -1,7 +1,5 @@
 """The arithmetic of a rollout, also held against the embedded cluster's own."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests the annotation that keeps Karpenter from provisioning a node for a Pod that a rollout replaces."""
 
-from __future__ import annotations
-
 import json
 import math
 from datetime import datetime

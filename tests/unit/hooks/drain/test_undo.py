@@ -1,7 +1,5 @@
 """Taking back a restart restores the old Pod's template, but never overwrites a user's change."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

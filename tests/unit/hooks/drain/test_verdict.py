@@ -1,7 +1,5 @@
 """Each row of the decision table by one eviction, the whole verdict compared."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The webhook does not wait for a replacement Pod that cannot mount its volume."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks import names

@@ -1,7 +1,5 @@
 """Webhook and sync hook together, by their bytes, where a rollout alone isn't the right answer."""
 
-from __future__ import annotations
-
 import copy
 import json
 import math

@@ -1,7 +1,5 @@
 """Fails each test in which the history has logged a bug."""
 
-from __future__ import annotations
-
 from tests.support.history.log import log
 
 __all__ = ["log"]

@@ -1,7 +1,5 @@
 """Tests that the classes of the history, their JSON and the CRDs agree."""
 
-from __future__ import annotations
-
 from dataclasses import fields, is_dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any

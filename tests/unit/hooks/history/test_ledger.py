@@ -1,7 +1,5 @@
 """The cases that the embedded cluster does not produce: limits, hangs, node repair and old state."""
 
-from __future__ import annotations
-
 import threading
 import tracemalloc
 from collections.abc import Callable

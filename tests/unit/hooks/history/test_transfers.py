@@ -1,7 +1,5 @@
 """A replica reads a whole inventory only if another replica has changed it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

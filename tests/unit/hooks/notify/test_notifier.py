@@ -1,7 +1,5 @@
 """What reaches a receiver, and what a faulty receiver or file does."""
 
-from __future__ import annotations
-
 import json
 import logging
 import pickle

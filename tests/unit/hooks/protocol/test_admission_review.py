@@ -1,7 +1,5 @@
 """What the API server asks, and what is saved of a question that can't be understood."""
 
-from __future__ import annotations
-
 import json
 from hashlib import sha256
 

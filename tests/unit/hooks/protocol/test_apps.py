@@ -1,7 +1,5 @@
 """Pods, ReplicaSets and Deployments as the graceful drain sees them."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests what the parser makes of the container states that kubelets report."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

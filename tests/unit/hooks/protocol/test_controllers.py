@@ -1,7 +1,5 @@
 """Deployments, ReplicaSets, StatefulSets and Jobs are parsed into the numbers that show their health."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

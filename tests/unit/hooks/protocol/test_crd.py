@@ -1,7 +1,5 @@
 """The CRD and the hooks' own shape say the same, so that whatever one takes the other takes."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator
 from datetime import date
@@ -128,8 +126,10 @@ def refusals(policy: Json) -> list[str]:
     """The fields that the OpenAPI part of the CRD refuses."""
     found = []
     for error in VALIDATOR.iter_errors(without_nulls(policy)):
+        instance: Any = error.instance
+        required: Any = error.validator_value
         missing = (
-            [name for name in error.validator_value if name not in error.instance]
+            [name for name in required if name not in instance]
             if error.validator == "required"
             else [None]
         )

@@ -1,7 +1,5 @@
 """The JSON schema for editors is current, accepts valid policies and rejects typical mistakes."""
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

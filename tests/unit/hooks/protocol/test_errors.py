@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from hooks.protocol.errors import ShapeError
 
 

@@ -1,7 +1,5 @@
 """Whatever stands in a request: it is read, or it is a ShapeError, and nothing else ever."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator
 from contextlib import suppress

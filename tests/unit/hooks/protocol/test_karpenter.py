@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import copy
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """NodePools as people write them: what is read, filled in, refused, and said to be elsewhere."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

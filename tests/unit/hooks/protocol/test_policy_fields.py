@@ -3,8 +3,6 @@
 No test here lists the fields. They come from the CRD, and so do the values that are tried for each field.
 """
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import re

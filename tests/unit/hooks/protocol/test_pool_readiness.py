@@ -1,7 +1,5 @@
 """What Karpenter's condition Ready says of a NodePool, in its own words."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.protocol.karpenter import parse_nodepool

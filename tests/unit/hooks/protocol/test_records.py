@@ -1,7 +1,5 @@
 """The JSON records in NodePool annotations keep their stored format, and invalid ones are recognized."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from random import Random

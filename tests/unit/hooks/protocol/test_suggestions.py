@@ -1,7 +1,5 @@
 """What people write instead of what they mean, and what they are told to write."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.protocol.manifests import suggestions

@@ -1,7 +1,5 @@
 """The lists of weekdays that --days and --working-hours take."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.protocol.weekdays import parse_weekdays

@@ -1,7 +1,5 @@
 """What ``rotateAhead`` does to small NodePools, in the commands and in the decisions of a sync."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Container
 from dataclasses import replace

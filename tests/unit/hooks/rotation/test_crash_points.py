@@ -7,8 +7,6 @@ another certain step; ``NODEROTATION_CRASH_POINTS=all`` takes every pass of ever
 minutes).
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from functools import cache
 

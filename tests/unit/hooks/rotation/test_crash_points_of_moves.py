@@ -4,8 +4,6 @@ The method is that of tests/unit/hooks/rotation/test_crash_points.py. Syncs that
 struck only once; ``NODEROTATION_CRASH_POINTS=all`` strikes every sync.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import cache
 

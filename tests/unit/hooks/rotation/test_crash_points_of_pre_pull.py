@@ -3,8 +3,6 @@
 The method is that of tests/unit/hooks/rotation/test_crash_points.py.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -4,8 +4,6 @@ The method is that of tests/unit/hooks/rotation/test_crash_points.py. Syncs that
 the same changes are struck only once; ``NODEROTATION_CRASH_POINTS=all`` strikes every sync.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter, defaultdict
 from functools import cache

@@ -4,8 +4,6 @@ tests/support/journeys/stopped_moves.py judges each sync. Of the syncs that make
 Pods are in the same places, only one is struck; ``NODEROTATION_CRASH_POINTS=all`` strikes every sync.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import math

@@ -1,7 +1,5 @@
 """Tests when the real hook takes the old node out of its load balancers, and how long the delete waits."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """What ``maxAge`` does to small NodePools, in the decisions of a sync and in the commands."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests the pre-pull by running the real hook, sync after sync, against a kubelet that reports a state."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Tests the pre-pull against kubelets that limit their pulls, or that have no image volumes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import timedelta
 

@@ -5,8 +5,6 @@ every run; ``NODEROTATION_WALKS`` asks for another number of random ones (hypoth
 repeat a failing one).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random

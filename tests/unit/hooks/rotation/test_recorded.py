@@ -4,8 +4,6 @@ Every sync request of the recording gets the step that its state leads to. The s
 answered then was another program; what is live is taken from the request, with Nodes made to fit.
 """
 
-from __future__ import annotations
-
 import copy
 import gzip
 import json

@@ -1,7 +1,5 @@
 """When nodes are rotated and tried again, and what the commands say about it."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

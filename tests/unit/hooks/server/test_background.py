@@ -1,7 +1,5 @@
 """The jobs that remain after a response, such as creating Events, in a real server process."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

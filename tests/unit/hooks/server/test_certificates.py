@@ -1,7 +1,5 @@
 """The certificate files: what is wrong with them, and that new connections follow them."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The end of the certificate: read from whatever is served, and told in time, but not all the time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

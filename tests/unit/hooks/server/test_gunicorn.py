@@ -1,7 +1,5 @@
 """What hooks/server builds on inside gunicorn is still there: its worker is no public interface."""
 
-from __future__ import annotations
-
 import inspect
 import socket
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Handshakes one by one: what the event loop waits for, and what it does with those that end."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import time

@@ -1,7 +1,5 @@
 """When a request is whole, as far as the event loop can tell, and what a thread reads of it."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 
 import pytest

@@ -1,7 +1,5 @@
 """Both servers listen on IPv4 and IPv6, unless an address says otherwise."""
 
-from __future__ import annotations
-
 import errno
 import socket
 from contextlib import closing

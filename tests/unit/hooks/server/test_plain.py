@@ -1,7 +1,5 @@
 """The server as a process: slow and broken peers, queueing, and how it stops."""
 
-from __future__ import annotations
-
 import json
 import signal
 import socket

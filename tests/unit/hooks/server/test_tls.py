@@ -1,7 +1,5 @@
 """What is spoken at each port, in which version, and who is refused."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import time

@@ -1,7 +1,5 @@
 """Peers that hang up at any moment, or take no answer."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import struct

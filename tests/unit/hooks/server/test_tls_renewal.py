@@ -1,7 +1,5 @@
 """Certificates that change, and one that ends, while the server runs."""
 
-from __future__ import annotations
-
 import ssl
 import time
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Peers that trickle, hold on to much or do nothing: nobody else waits for them."""
 
-from __future__ import annotations
-
 import socket
 import threading
 import time

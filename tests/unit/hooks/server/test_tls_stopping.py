@@ -1,7 +1,5 @@
 """How a server that speaks TLS stops."""
 
-from __future__ import annotations
-
 import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor

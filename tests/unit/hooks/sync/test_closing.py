@@ -1,7 +1,5 @@
 """Tests which Nodes the NodePool hook closes and reopens for ``spec.jobs``, over several syncs."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable
 from datetime import datetime

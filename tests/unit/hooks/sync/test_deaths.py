@@ -1,7 +1,5 @@
 """Wherever a process dies on the way, the Events of its rotation are all there in the end, each once."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

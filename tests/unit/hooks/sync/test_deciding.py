@@ -1,7 +1,5 @@
 """A decision depends on the request, this sync's reads and the clock, and on no read that is older."""
 
-from __future__ import annotations
-
 import json
 import math
 from dataclasses import replace

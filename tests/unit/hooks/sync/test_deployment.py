@@ -1,7 +1,5 @@
 """The sync hook of tracked Deployments: what holds for all of its fixtures."""
 
-from __future__ import annotations
-
 from hooks import names
 from hooks.drain.progress import TABLE
 from hooks.drain.reasons import Outcome

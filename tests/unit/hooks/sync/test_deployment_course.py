@@ -3,8 +3,6 @@
 What the Deployment controller, the scheduler and a kubelet do in between is put there by hand.
 """
 
-from __future__ import annotations
-
 import json
 from datetime import datetime, timedelta
 

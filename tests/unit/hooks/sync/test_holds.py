@@ -1,7 +1,5 @@
 """Adds ``safety.holdWhile`` to the state of every NodePool fixture, and checks what a hold allows there."""
 
-from __future__ import annotations
-
 import copy
 import json
 import math

@@ -1,7 +1,5 @@
 """Tests which successors a rotation refuses, and what it says if the successor never takes the Pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

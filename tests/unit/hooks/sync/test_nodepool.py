@@ -1,7 +1,5 @@
 """The fixtures of NodePools leave nothing out, refuse what can't exist, and agree with each other."""
 
-from __future__ import annotations
-
 import configparser
 from collections import Counter
 from collections.abc import Iterator

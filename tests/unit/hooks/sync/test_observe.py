@@ -1,11 +1,8 @@
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import UTC, datetime
 from inspect import signature
 from pathlib import Path
-from typing import TypeVar
 
 import hooks
 from hooks.protocol.nodepool_request import SyncRequest, parse_sync
@@ -17,7 +14,6 @@ from hooks.sync.observe import observe_request
 from tests.support.hook_calls.calls import settings_from
 from tests.support.protocol.recorded import body, syncs
 
-T = TypeVar("T")
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 NAMESPACE = "node-rotation-system"
 
@@ -77,7 +73,7 @@ def test_one_function_builds_all_observations_and_can_forget_no_field() -> None:
         assert all(each.default is each.empty for each in signature(value).parameters.values())
 
 
-def turned(things: tuple[T, ...], first: int, step: int) -> tuple[T, ...]:
+def turned[T](things: tuple[T, ...], first: int, step: int) -> tuple[T, ...]:
     """The same in another order."""
     first %= len(things)
     return (things[first:] + things[:first])[::step]

@@ -1,7 +1,5 @@
 """Tests the order in which parallel rotations take drifted nodes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The bytes of an answer: strict, in one order, and with nothing in it that JSON doesn't know."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from types import MappingProxyType
 from typing import cast

@@ -1,7 +1,5 @@
 """The sync hook of RotationPolicies: what holds for all of its fixtures."""
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The status of a policy shows moves, the moves that went back, and a missing permission."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,13 +1,10 @@
 """A pass that waits for the API server holds up no other one."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from threading import Barrier
 
 import pytest
 
-from tests.support.checkout import ROOT
 from tests.support.hook_calls.calls import hook_of, live_of
 from tests.support.hook_calls.fixtures import NODEPOOL, load
 
@@ -28,10 +25,3 @@ def test_two_passes_wait_for_each_of_their_reads_at_once(name: str) -> None:
     with ThreadPoolExecutor(2) as threads:
         first, second = threads.map(one_pass, range(2))
     assert first == second != []
-
-
-def test_nothing_uses_the_property_with_one_lock_for_all() -> None:
-    files = (ROOT / "hooks").rglob("*.py")
-    assert [file.name for file in files if "cached_property" in file.read_text("utf-8")] == [
-        "lazy.py"
-    ]

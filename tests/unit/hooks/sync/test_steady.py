@@ -1,7 +1,5 @@
 """What goes on and on: no writes, no reads, no lines; and what the hook keeps in mind meanwhile."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import datetime, timedelta

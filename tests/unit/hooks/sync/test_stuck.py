@@ -1,7 +1,5 @@
 """What is told of a drain that is stuck or can't end, word for word, and what is read for it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A request that still shows the NodePool from before the last response costs one read."""
 
-from __future__ import annotations
-
 import json
 
 from tests.support.hook_calls.calls import hook_of, live_of

@@ -1,7 +1,5 @@
 """Transitions are told and counted once: by repeats, by replicas, and while the Event API fails."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from datetime import datetime, timedelta

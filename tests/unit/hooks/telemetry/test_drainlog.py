@@ -1,7 +1,5 @@
 """Log lines of graceful drains: on change, once, and as grave as they are."""
 
-from __future__ import annotations
-
 import pickle
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """What is counted of graceful drains."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from prometheus_client.parser import text_string_to_metric_families

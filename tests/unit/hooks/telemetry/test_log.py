@@ -1,7 +1,5 @@
 """The log: one JSON object a line, after what it tells has landed, and no flood of it."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """What /metrics shows: names, labels and buckets, what counts, and whose series go."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Gives the tests of the commands an API server, and a way to run a command against it."""
 
-from __future__ import annotations
-
 from tests.support.commands.running import run, server
 
 __all__ = ["run", "server"]

@@ -1,7 +1,5 @@
 """``noderotation abort``."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import datetime

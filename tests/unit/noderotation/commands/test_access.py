@@ -1,7 +1,5 @@
 """How a command that needs a cluster fails when there is none."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

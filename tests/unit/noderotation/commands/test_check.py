@@ -1,7 +1,5 @@
 """``noderotation check``: whole outputs, exit statuses, and that nothing is left out silently."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests how ``check`` explains settings without effect, unequal windows, and invalid sections."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

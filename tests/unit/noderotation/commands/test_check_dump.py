@@ -1,7 +1,5 @@
 """What ``noderotation check`` prints for the dump of a whole cluster."""
 
-from __future__ import annotations
-
 from tests.support.forecast.dumps import node, policy, pool, run
 
 

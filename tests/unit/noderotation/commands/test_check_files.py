@@ -1,7 +1,5 @@
 """``noderotation check`` on files as people have them: gaps, slips, exports, folders."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Every command chooses its cluster and its user as kubectl does, and says which it has chosen."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """No command passes a control code from its input to the terminal."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

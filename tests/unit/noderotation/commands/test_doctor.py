@@ -1,7 +1,5 @@
 """``noderotation doctor`` in situations that the real control plane of tests/real/e2e does not have."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

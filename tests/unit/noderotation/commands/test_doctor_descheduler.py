@@ -1,7 +1,5 @@
 """Tests the check of ``noderotation doctor`` that reads the descheduler's policy."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

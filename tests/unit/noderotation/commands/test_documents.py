@@ -1,7 +1,5 @@
 """Files of objects, read as kubectl reads them; and one clear line for each that can't be read."""
 
-from __future__ import annotations
-
 import io
 import json
 import sys
@@ -117,7 +115,9 @@ def test_dialect(tmp_path: Path, text: str, expected: list[dict[str, Any]]) -> N
         ),
         pytest.param("a: \x07", "control characters are not allowed", id="control characters"),
         pytest.param("[" * 50_000, "exceeded maximum nesting depth", id="deep YAML"),
-        pytest.param('{"a":' * 50_000, "nested too deeply", id="deep JSON"),
+        pytest.param('{"a":' * 50_000 + "1" + "}" * 50_000, "nested too deeply", id="deep JSON"),
+        # The size of the stack decides how deep Python's parser goes.
+        pytest.param('{"a":' * 1_000_000, "nested too deeply", id="JSON that fills the stack"),
     ],
 )
 def test_unreadable_text(tmp_path: Path, text: str, problem: str) -> None:

@@ -1,7 +1,5 @@
 """Dumps are read in every form in which kubectl and a shell leave them, and nothing is skipped silently."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

@@ -1,7 +1,5 @@
 """The commands read the RotationPolicies in Helm values."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,16 +1,13 @@
 """Which objects ``windows`` and ``check`` take, which they leave aside, and which they refuse."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 
 import click
 import pytest
-from typing_extensions import override
 
 from hooks.cluster.errors import MalformedObject
 from hooks.rotation.model.policy import InvalidPolicy

@@ -1,7 +1,5 @@
 """YAML means what it means to kubectl: these are the results of Go's parser."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """The group: its subcommands, their loading, and how it answers wrong use."""
 
-from __future__ import annotations
-
 import importlib
 import io
 import json

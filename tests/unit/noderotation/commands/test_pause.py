@@ -1,7 +1,5 @@
 """Tests for ``noderotation pause``."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests for ``noderotation resume``."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """``noderotation rotate``."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """``noderotation rotate --now``."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """``serve``: what it checks before it listens, and that the real hooks answer behind it."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

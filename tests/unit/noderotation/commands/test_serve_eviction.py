@@ -1,7 +1,5 @@
 """``serve --only eviction``: what it needs, and that the real webhook answers behind it."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

@@ -1,7 +1,5 @@
 """The flags for the output format and for times mean the same in every command."""
 
-from __future__ import annotations
-
 import json
 
 import click

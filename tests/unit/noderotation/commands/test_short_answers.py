@@ -1,7 +1,5 @@
 """``doctor`` and ``suggest --apply`` print one screen, however many NodePools the cluster has."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """``status`` explains why an invalid ``workloads`` annotation makes other nodes wait."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks import names

@@ -1,7 +1,5 @@
 """``noderotation suggest --apply`` against the embedded API server, if the hook server keeps no budgets."""
 
-from __future__ import annotations
-
 import json
 import re
 import signal

@@ -1,7 +1,5 @@
 """``suggest`` leaves the disruption budgets to the hook server, and says where that is not possible."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

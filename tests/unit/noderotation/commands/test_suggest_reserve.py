@@ -1,7 +1,5 @@
 """``noderotation suggest --apply`` lengthens ``expireAfter`` only on request, and only when that is safe."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from random import Random

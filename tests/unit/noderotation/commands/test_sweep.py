@@ -1,7 +1,5 @@
 """``noderotation sweep``."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """``noderotation sweep --unblock-drift``."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

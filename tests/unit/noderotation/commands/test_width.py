@@ -1,7 +1,5 @@
 """No command prints a line that is wider than the terminal, and wrapped text can still be copied."""
 
-from __future__ import annotations
-
 import shlex
 import textwrap
 

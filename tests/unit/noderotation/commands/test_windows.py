@@ -1,7 +1,5 @@
 """``noderotation windows``: whole outputs for people and for programs, and exit statuses."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

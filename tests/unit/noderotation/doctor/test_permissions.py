@@ -1,7 +1,5 @@
 """The permissions that ``noderotation doctor`` asks about are exactly those of the manifests."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The advice of ``check``, ``plan`` and ``suggest`` names the real cause, and is safe to follow."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`noderotation report`: its verdict, the causes that it gives, and what it admits it cannot know."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

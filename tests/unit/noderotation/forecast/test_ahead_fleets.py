@@ -3,8 +3,6 @@
 ``NODEROTATION_FLEETS=1000`` plans that many fleets.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta

@@ -1,15 +1,12 @@
 """``noderotation plan`` shows what Karpenter does alone, with or without a RotationPolicy beside it."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 
 import pytest
 from click.testing import CliRunner
-from typing_extensions import override
 
 from noderotation.commands.main import group
 from noderotation.forecast.model.comparison import alone

@@ -1,7 +1,5 @@
 """``plan --pool``, ``--node``, ``--workload``, ``--next-window`` and ``--output markdown``."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """What the commands say while a scale-up meets a bad image, and after the good one has been pinned."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -3,8 +3,6 @@
 ``NODEROTATION_FORECASTS=100`` tests that many random clusters.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import os

@@ -1,7 +1,5 @@
 """Tests the length of the pause of consolidation, and when ``noderotation suggest`` adds it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """What the commands say about ``spec.drift``."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A deadline, a node's own answer and the list of rotations agree on whether a drain ever ends."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from itertools import product

@@ -1,7 +1,5 @@
 """Tests that an answer about a node whose last attempt has failed says so first, and promises nothing."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """``noderotation plan`` prints one screen with the worst finding, the cost and the benefit."""
 
-from __future__ import annotations
-
 import json
 import re
 

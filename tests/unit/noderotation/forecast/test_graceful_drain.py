@@ -1,7 +1,5 @@
 """The plan counts on the graceful drain only where the webhook's own rules protect a Deployment."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

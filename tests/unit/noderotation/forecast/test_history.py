@@ -1,7 +1,5 @@
 """`noderotation history`: what it selects, what it says first, and that it fits on a screen."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """`noderotation report --image`, which must never call an image gone without proof."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

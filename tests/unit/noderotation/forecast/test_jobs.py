@@ -1,7 +1,5 @@
 """Tests what ``plan`` and ``status`` say about NodePools with ``spec.jobs``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

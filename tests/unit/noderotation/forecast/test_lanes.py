@@ -1,7 +1,5 @@
 """Plans for several nodes at once, for drifted ones, and without a successor."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

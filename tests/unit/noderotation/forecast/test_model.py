@@ -1,7 +1,5 @@
 """What a plan says of small worlds, each worked out from the rules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests what ``plan``, ``status``, ``check`` and ``suggest`` say about the MoveFirst strategy."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Tests what the commands predict and advise for Pods with the annotation ``move-in-window``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests which risks to Pods ``plan`` reports under the MoveFirst strategy."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

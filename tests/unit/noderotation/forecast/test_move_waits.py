@@ -1,7 +1,5 @@
 """Tests what ``plan`` and ``status`` say about a NodePool that waits after two moves have gone back."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """A finding or a note belongs to its Pods and NodePools, whatever its message lists or leaves out."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """``plan`` and ``status`` follow the default last chance, waiting drains, awaited Jobs and repairs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests what ``plan --node`` says about a node that is overdue, or whose move went back."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.rotation.model.verdicts import Cause

@@ -1,7 +1,5 @@
 """Every command sees that a static NodePool at its limit pauses the drift of another NodePool."""
 
-from __future__ import annotations
-
 import math
 from datetime import timedelta
 from pathlib import Path

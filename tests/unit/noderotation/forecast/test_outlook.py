@@ -1,7 +1,5 @@
 """The columns NEXT and DONE of ``status`` show the real wait, or say that it is unknown."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A manifest after a dump, or beside ``--context``, is treated as if it had been applied."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

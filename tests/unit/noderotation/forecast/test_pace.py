@@ -1,7 +1,5 @@
 """Large NodePools get a new image within a week, and the commands say so if they do not."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the page says about a cluster. Its layout is tested in tests/real/web."""
 
-from __future__ import annotations
-
 import html
 import re
 

@@ -1,7 +1,5 @@
 """A note points out files that contain only a part of the cluster, and complete files get no such note."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

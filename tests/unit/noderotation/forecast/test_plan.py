@@ -1,7 +1,5 @@
 """``noderotation plan``: its outputs, and input that is partial, old, foreign or too large."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """``plan`` promises no more than it knows, and answers the question that was asked."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

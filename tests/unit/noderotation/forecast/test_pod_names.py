@@ -1,7 +1,5 @@
 """The name of a Pod reveals its workload."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.forecast.history.pod_names import owners_of_pod

@@ -1,7 +1,5 @@
 """The plan names the Pods that a drain harms, lets Jobs end, and says which nodes expire after its end."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

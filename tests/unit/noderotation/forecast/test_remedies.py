@@ -1,7 +1,5 @@
 """Tests that ``plan`` advises only changes that it has simulated, and that following the advice helps."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What blocks the nodes that ``rotate`` requests, and when they will be rotated."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The preview of a rotation request, its deadline, and its progress in ``status``."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """``plan``, ``status`` and the page account for hazards, halts, verifications, canaries and drift loops."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

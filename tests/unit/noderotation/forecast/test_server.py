@@ -1,7 +1,5 @@
 """Whom the live page answers. What a browser makes of it is in tests/real/web."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

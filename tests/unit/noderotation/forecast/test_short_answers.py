@@ -1,7 +1,5 @@
 """Each default answer fits one screen, begins with its problems, and says only what is true."""
 
-from __future__ import annotations
-
 import json
 import re
 

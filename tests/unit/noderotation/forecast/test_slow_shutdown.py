@@ -1,7 +1,5 @@
 """Tests that a drained node whose instance is slow to stop does not count as a blocked drain."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

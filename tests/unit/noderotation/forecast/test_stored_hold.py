@@ -1,7 +1,5 @@
 """Tests that ``plan`` and ``status`` apply a stored hold only while the policy has its query."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

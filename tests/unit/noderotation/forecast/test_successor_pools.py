@@ -1,7 +1,5 @@
 """Tests what the commands say about NodePools whose successors may be in other NodePools."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Tests the policies, the NodePool changes and the verdict of ``noderotation suggest``."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """How ``suggest`` chooses ``maxAge``, the reserve after it, and the settings of ``spec.drift``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

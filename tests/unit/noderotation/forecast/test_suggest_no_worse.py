@@ -1,7 +1,5 @@
 """Applies what ``suggest`` prints, and judges the result with ``plan`` and ``check``."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

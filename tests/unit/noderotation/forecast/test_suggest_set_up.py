@@ -1,7 +1,5 @@
 """``suggest`` leads to the recommended set-up, which ``check`` accepts and which forces no Pod."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.inputs.documents import Document

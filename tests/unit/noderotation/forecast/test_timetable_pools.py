@@ -3,8 +3,6 @@
 ``NODEROTATION_FLEETS=1000`` plans that many NodePools for each property.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from random import Random

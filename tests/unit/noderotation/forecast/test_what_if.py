@@ -1,12 +1,10 @@
 """A what-if compares the cluster before and after a manifest, or begins with what it cannot tell."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import pytest
 from click.testing import Result
@@ -28,7 +26,7 @@ from tests.support.hook_calls.mergepatch import merged
 
 pytestmark = pytest.mark.long
 
-Plan: TypeAlias = Callable[..., Result]
+type Plan = Callable[..., Result]
 ZONE = "topology.kubernetes.io/zone"
 TYPE = "node.kubernetes.io/instance-type"
 TAINT = template(taints=[{"key": "team", "value": "ml", "effect": "NoSchedule"}])

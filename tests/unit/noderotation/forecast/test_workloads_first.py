@@ -1,7 +1,5 @@
 """``plan`` opens with the workloads that go down, and gives each namespace its own list of changes."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The pages for developers list the same annotations as the code, and link to existing files."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The guide to the graceful drain shows the same annotations, settings and messages as the code."""
 
-from __future__ import annotations
-
 import re
 
 from hooks import names

@@ -1,7 +1,5 @@
 """The five pages that every user reads stay short, and explain their terms."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The generated references are current, and describe what the commands really print."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

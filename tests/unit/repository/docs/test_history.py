@@ -1,7 +1,5 @@
 """The docs show what `history` and `report` print, and name every field and code."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """The guide for private registries names every public image of the chart, in its current version."""
 
-from __future__ import annotations
-
 import yaml
 
 from tests.support.checkout import ROOT

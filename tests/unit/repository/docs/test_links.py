@@ -1,7 +1,5 @@
 """Every link, file and variable that a page names exists."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections import Counter

@@ -1,7 +1,5 @@
 """The commands of the guide to stopping rotations do what the guide says."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The example output on the page about the plan is what the commands print."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The pages about the RotationPolicy list the same fields as the CRD."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The figures of the README and of Evaluate are those of the page about measurements."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The guides, ``suggest`` and the example all have the same recommended set-up."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

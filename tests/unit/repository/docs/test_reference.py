@@ -1,7 +1,5 @@
 """The reference pages list every reason, finding, Event and log line that the code can report."""
 
-from __future__ import annotations
-
 import re
 from typing import get_args, get_type_hints
 from unittest.mock import ANY

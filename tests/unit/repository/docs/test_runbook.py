@@ -1,7 +1,5 @@
 """Checks that the runbook covers what an on-call engineer needs."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

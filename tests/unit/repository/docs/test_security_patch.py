@@ -1,7 +1,5 @@
 """The commands of the guide to security patches work in the order given."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The examples on the sizing page are what `noderotation check` prints."""
 
-from __future__ import annotations
-
 import re
 
 from click.testing import CliRunner

@@ -5,8 +5,6 @@ Owns ``spec.disruption.budgets``: numbers or percentages, reasons, schedules. Se
 (BuildDisruptionBudgetMapping).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from datetime import datetime, timedelta

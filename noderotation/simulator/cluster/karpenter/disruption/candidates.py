@@ -5,8 +5,6 @@ go, a Pod expected there, a disruption under way. Seen in ``disruption/types.go`
 ``state/statenode.go`` (ValidateNodeDisruptable, ValidatePodsDisruptable).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import datetime

@@ -5,14 +5,10 @@ Owns the queue, which lives in Karpenter's memory: what is lost with it is undon
 ``pkg/controllers/disruption/queue.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

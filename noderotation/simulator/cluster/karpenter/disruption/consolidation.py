@@ -6,8 +6,6 @@ Owns which command comes of a set of candidates. Leaves when to look, and the se
 are never replaced by spot ones (the feature is off by default).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final

@@ -5,14 +5,10 @@ at once after a command), and that a consolidation is looked at again after 15 s
 ``pkg/controllers/disruption`` (controller.go, emptiness.go, drift.go, staticdrift.go, validation.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

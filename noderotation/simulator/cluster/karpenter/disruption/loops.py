@@ -5,8 +5,6 @@ a Pod is then left without capacity, Karpenter launches a node, and can consolid
 controllers always act in the same order, so they would repeat that every few minutes for weeks.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from datetime import datetime, timedelta

@@ -5,8 +5,6 @@ Owns the decisions, pure. Leaves the calls to
 ``pkg/controllers/node/termination/terminator/terminator.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta

@@ -4,14 +4,10 @@ Owns the backoff: 100 ms, doubling to 10 s. Leaves whether it may go to the evic
 ``pkg/controllers/node/termination/terminator/eviction.go``, and in the calls of a real one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, TypeAlias
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.eviction import evict
@@ -26,7 +22,7 @@ if TYPE_CHECKING:
 FIRST_DELAY: Final = timedelta(milliseconds=100)
 LAST_DELAY: Final = timedelta(seconds=10)
 
-EvictionCall: TypeAlias = Callable[[str, str, str], None]
+type EvictionCall = Callable[[str, str, str], None]
 """Evicts a Pod of this namespace, name and UID, or raises ApiError."""
 
 

@@ -8,12 +8,8 @@ As with KWOK, a Node that isn't Ready goes without a drain: the provider says th
 instance is gone.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.errors import ApiError

@@ -4,12 +4,8 @@ Owns these marks; they are what disruption later goes by. Seen in
 ``pkg/controllers/nodeclaim/disruption``, ``nodeclaim/podevents`` and ``nodeclaim/consistency``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

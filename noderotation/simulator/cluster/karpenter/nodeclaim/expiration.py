@@ -5,12 +5,8 @@ Owns both reasons for which Karpenter deletes a NodeClaim without asking anybody
 ``pkg/controllers/nodeclaim/expiration`` and ``nodeclaim/garbagecollection``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

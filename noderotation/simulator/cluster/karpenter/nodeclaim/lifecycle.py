@@ -5,12 +5,8 @@ to :mod:`noderotation.simulator.cluster.karpenter.node.termination`. Seen in
 ``pkg/controllers/nodeclaim/lifecycle`` and the recorded rotation (api-cqtm9).
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

@@ -3,12 +3,8 @@
 Seen in ``pkg/controllers/nodeclaim/lifecycle/controller.go`` (finalize) and the recorded rotation.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

@@ -4,8 +4,6 @@ Owns the last four outcomes of each pool, in memory, and the condition that foll
 ``pkg/state/nodepoolhealth`` and ``pkg/controllers/nodepool/registrationhealth``.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import TYPE_CHECKING, Final
 

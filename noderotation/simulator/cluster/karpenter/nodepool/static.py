@@ -7,13 +7,9 @@ A difference: KWOK's provider can't launch a NodeClaim without instance types am
 so on the real one a static pool must name them; here anything that the pool allows is launched.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

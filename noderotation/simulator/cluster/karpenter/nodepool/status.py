@@ -5,12 +5,8 @@ the real one does. Seen in ``pkg/controllers/nodepool`` (hash, validation, readi
 registrationhealth, counter) and the recorded rotation.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

@@ -5,8 +5,6 @@ alone. Leaves instance types to :mod:`noderotation.simulator.cluster.karpenter.p
 ``pkg/apis/v1/nodepool.go``, its CRD and ``provisioning/scheduling/nodeclaimtemplate.go``.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable

@@ -8,8 +8,6 @@ A difference: where a Pod's topology constraint leaves several domains, one is c
 that the next Pod can be counted against it; Karpenter keeps them open for anti-affinity.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

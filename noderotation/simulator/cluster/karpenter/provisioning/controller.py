@@ -5,12 +5,8 @@ no other one asks, or after ten. Each of them asks again every ten seconds. Seen
 ``pkg/controllers/provisioning`` (batcher.go, controller.go, provisioner.go).
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names

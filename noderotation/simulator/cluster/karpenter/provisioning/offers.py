@@ -6,8 +6,6 @@ values. Seen in ``provisioning/scheduling/nodeclaim.go`` (filterInstanceTypesByR
 ``kwok/cloudprovider/cloudprovider.go`` (toNode).
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

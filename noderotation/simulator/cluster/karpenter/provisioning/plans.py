@@ -5,8 +5,6 @@ that will have to move. Seen in ``provisioning/provisioner.go`` (Schedule, NewSc
 ``disruption/helpers.go`` (SimulateScheduling).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final

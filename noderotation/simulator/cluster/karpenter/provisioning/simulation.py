@@ -6,8 +6,6 @@ why a placeholder on a full machine means one more machine for the Pods that wou
 in ``provisioning/scheduling/scheduler.go``, ``queue.go`` and ``existingnode.go``.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence

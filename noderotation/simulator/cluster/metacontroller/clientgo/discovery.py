@@ -4,8 +4,6 @@ Owns the memory of discovery. A miss asks the server again, so a CRD that is ins
 found without a restart.
 """
 
-from __future__ import annotations
-
 import threading
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Owns their shape, that a repeated one is counted up instead of written again, an
 new ones an object (one more each 5 minutes). An Event that can't be written never fails a sync.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Owns paths, authentication, error bodies and the watch stream. Implements
 :class:`noderotation.simulator.cluster.apiclient.ApiClient`; no error of the HTTP library leaves it.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from http import HTTPStatus

@@ -6,19 +6,16 @@ after a gap. Leaves sockets and threads to
 :mod:`noderotation.simulator.cluster.metacontroller.clientgo.reflector`.
 """
 
-from __future__ import annotations
-
 import queue
 import threading
 from collections import defaultdict
 from collections.abc import Callable, Iterable
-from typing import TypeAlias
 
 from noderotation.simulator.cluster.apiclient import Resource, WatchEvent
 from noderotation.simulator.cluster.objects import Obj, controller_ref, name_of, namespace_of
 
-Handler: TypeAlias = Callable[[Obj | None, Obj | None], None]
-Key: TypeAlias = tuple[str, str]
+type Handler = Callable[[Obj | None, Obj | None], None]
+type Key = tuple[str, str]
 
 
 def key_of(obj: Obj) -> Key:

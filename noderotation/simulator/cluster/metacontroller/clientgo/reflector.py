@@ -5,8 +5,6 @@ handler never keeps the copy old. A watch that ends goes on where it was; one wh
 server has forgotten (410) begins with a new list.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 from typing import TYPE_CHECKING, Final

@@ -4,8 +4,6 @@ Owns the one trick that :mod:`urllib3` has no call for: closing a response doesn
 that waits in it, shutting its connection down does.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 from contextlib import suppress

@@ -4,8 +4,6 @@ Owns that an unexpected exception in one of them is logged and ends all, instead
 process that looks alive and does nothing.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 import time

@@ -5,18 +5,15 @@ same time, and is queued again afterwards when it was added meanwhile. Delayed a
 earliest time asked for and are never cancelled.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import threading
 from collections import deque
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable
 
-K = TypeVar("K", bound="Hashable")
 
 BASE_DELAY: Final = 0.005
 MAX_DELAY: Final = 1000.0
@@ -24,7 +21,7 @@ _BUCKET_SIZE: Final = 100.0
 _BUCKET_RATE: Final = 10.0
 
 
-class Backoff(Generic[K]):
+class Backoff[K: Hashable]:
     """The greater of a delay that doubles for each failure of a key and a bucket for all keys.
 
     5 ms to 1000 s for a key; all keys together get 100 retries at once and 10 a second afterwards.
@@ -56,7 +53,7 @@ class Backoff(Generic[K]):
         return max(-self._tokens / _BUCKET_RATE, 0.0)
 
 
-class WorkQueue(Generic[K]):
+class WorkQueue[K: Hashable]:
     """Keys to be worked on; safe to use from several threads."""
 
     def __init__(self, clock: Callable[[], float]) -> None:

@@ -1,7 +1,5 @@
 """The instance types that the mock sells, and their prices."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The state of the mocked account, which the services answer from and the scenarios change."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The EC2 calls with which the provider discovers what it can launch."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from itertools import product
 

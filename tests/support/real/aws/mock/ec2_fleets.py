@@ -1,7 +1,5 @@
 """The EC2 calls that launch instances: launch templates and fleets."""
 
-from __future__ import annotations
-
 import base64
 import threading
 from dataclasses import dataclass

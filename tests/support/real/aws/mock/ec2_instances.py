@@ -1,7 +1,5 @@
 """The EC2 calls that read, tag and terminate instances."""
 
-from __future__ import annotations
-
 from tests.support.real.aws.mock.catalogue import SPOT
 from tests.support.real.aws.mock.cloud import SECURITY_GROUP, Cloud, Instance
 from tests.support.real.aws.mock.wire import filter_values, tags_in

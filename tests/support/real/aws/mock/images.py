@@ -1,7 +1,5 @@
 """Invented releases of the EKS AMI for AL2023, with five images each."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The provider's look-ups in SSM, IAM and EKS, whose answers never change."""
 
-from __future__ import annotations
-
 from tests.support.real.aws.mock.catalogue import EC2_ARCHITECTURES
 from tests.support.real.aws.mock.cloud import Cloud
 from tests.support.real.aws.mock.images import IMAGES

@@ -1,7 +1,5 @@
 """Serves all mocked AWS services on one loopback port. It checks no signature and no permission."""
 
-from __future__ import annotations
-
 import json
 import threading
 import traceback
@@ -9,8 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-
-from typing_extensions import override
+from typing import override
 
 from tests.support.real.aws.mock import ec2_discovery, ec2_fleets, ec2_instances, lookups, sqs
 from tests.support.real.aws.mock.cloud import Cloud

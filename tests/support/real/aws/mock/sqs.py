@@ -1,7 +1,5 @@
 """The SQS queue from which the provider receives spot interruptions. It delivers each message once."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Reads the form-encoded requests of EC2 and IAM, and writes their XML responses."""
 
-from __future__ import annotations
-
 from urllib.parse import parse_qsl
 from xml.sax.saxutils import escape
 

@@ -4,8 +4,6 @@ The provider avoids an offering for three minutes after a failed launch, in all 
 the offering by its zone, so a shortage in one network teaches it nothing about another network.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 REGION = "us-east-1"

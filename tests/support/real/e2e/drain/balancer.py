@@ -1,7 +1,5 @@
 """Spreads TCP connections over several ports on loopback, as a Service spreads them over its Pods."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -9,8 +7,7 @@ from itertools import cycle
 from selectors import EVENT_READ, DefaultSelector
 from socketserver import BaseRequestHandler, ThreadingTCPServer
 from threading import Thread
-
-from typing_extensions import override
+from typing import override
 
 
 class _Server(ThreadingTCPServer):

@@ -3,15 +3,13 @@
 Owns the list; those that take longest begin first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Final, TypeAlias
+from typing import Final
 
 from tests.support.real.e2e.drain.scene import Scene
 from tests.support.real.e2e.drain.scenes import drains, endings, moves, rotations, untouched
 
-Play: TypeAlias = Callable[[Scene], None]
+type Play = Callable[[Scene], None]
 WITHOUT: Final[frozenset[Play]] = frozenset({rotations.a_rotation_without_the_webhook})
 """Those whose evictions don't pass through the webhook."""
 SCENES: Final[tuple[Play, ...]] = (

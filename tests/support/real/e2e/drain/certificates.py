@@ -4,8 +4,6 @@ Owns making them: one authority, a server's for loopback, and the client's that 
 to whoever asks for one. Leaves to :mod:`.server` who gets which file.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The optional FlowSchema, and how many calls the API server has served by it."""
 
-from __future__ import annotations
-
 from hooks import names
 from tests.support.real.e2e.api import Api
 from tests.support.real.e2e.drain.server import OVERLAY

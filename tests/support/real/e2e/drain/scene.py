@@ -4,8 +4,6 @@ Owns what a scene may do and ask for. Leaves the manifests to :mod:`.shapes` and
 to :mod:`.told`.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

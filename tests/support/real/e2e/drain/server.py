@@ -4,8 +4,6 @@ Owns the overlay pointed to loopback, and the eviction server with the shipped S
 and nothing else. The hook server and what drives it are :mod:`tests.support.real.e2e.installation`'s.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager

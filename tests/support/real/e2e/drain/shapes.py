@@ -3,8 +3,6 @@
 Owns how they are spelt. Leaves what happens to them to :mod:`.scene`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
 

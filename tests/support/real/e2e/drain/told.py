@@ -3,17 +3,14 @@
 Owns reading. Leaves what must be so to the scenes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Self, TypeVar
+from typing import Self
 
 from hooks import names
 from noderotation.simulator.verdict.history import Change, Object
 from noderotation.simulator.verdict.queries import annotation, label
 
-Value = TypeVar("Value")
 SERVICE_OF = "kubernetes.io/service-name"
 
 
@@ -123,7 +120,7 @@ class Told:
         for revision, at, what in sorted(lines):
             yield f"{at - begin:7.2f} s  revision {revision}  {what}"
 
-    def _values(self, of: Callable[[Object], Value]) -> list[Value]:
+    def _values[Value](self, of: Callable[[Object], Value]) -> list[Value]:
         found: list[Value] = []
         for one in self.kind("Deployment"):
             value = of(one.object)

@@ -4,8 +4,6 @@ The client never retries, and never waits for one response before it sends the n
 request opens a new connection, so kube-proxy's rules choose a Pod for each request.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor

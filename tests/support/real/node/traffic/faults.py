@@ -1,7 +1,5 @@
 """The faults of a night. Each lasts until the end of its ``with``, and spares the running Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A node that runs the servers, a second node with bystanders, and four ways to replace the first node."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """The cells of the table, each of which is stored in its own file. As a program, this prints the table."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass

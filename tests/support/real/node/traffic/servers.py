@@ -1,7 +1,5 @@
 """The manifests of the workloads. All run the same server, and shut down in the same way."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from tests.support.real.e2e.api import Object

@@ -1,7 +1,5 @@
 """The durations of a night in seconds. They are the same in every arm and situation."""
 
-from __future__ import annotations
-
 SCALE = 20
 """The settings and the night are this many times shorter than in a real cluster."""
 

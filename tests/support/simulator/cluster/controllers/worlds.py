@@ -1,7 +1,5 @@
 """A small cluster for the tests of one controller or of several."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from random import Random

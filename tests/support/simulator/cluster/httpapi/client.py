@@ -1,7 +1,5 @@
 """A bare HTTP client, for what the project's own clients never send."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any, Self

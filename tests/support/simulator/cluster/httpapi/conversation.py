@@ -5,8 +5,6 @@ v1.36.3 with etcd alone (no controllers), Karpenter v1.14.1's CRDs and our own. 
 :func:`told` shortens them: without what differs from run to run, and what no part of us reads.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

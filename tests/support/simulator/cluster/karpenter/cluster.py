@@ -4,8 +4,6 @@ Owns the loop of these tests: everybody acts until all is quiet, then the clock 
 come at once and Pods start at once unless a test says otherwise, so that times are Karpenter's own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from random import Random

@@ -1,15 +1,12 @@
 """An HTTP server on a free loopback port, for tests that need real sockets."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-
-from typing_extensions import override
+from typing import override
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +46,7 @@ class _Handler(BaseHTTPRequestHandler):
         )
         try:
             self._send(self.answer(received))
-        except (BrokenPipeError, ConnectionResetError):
+        except BrokenPipeError, ConnectionResetError:
             self.close_connection = True
 
     def _send(self, sent: Sent) -> None:

@@ -1,7 +1,5 @@
 """A manager at work on an API server in memory, with a hook server of the test's own."""
 
-from __future__ import annotations
-
 import base64
 import json
 import threading

@@ -1,11 +1,8 @@
 """The embedded store's client, with a log of its writes, injected errors and watches that can break."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
-
-from typing_extensions import override
+from typing import override
 
 from noderotation.simulator.cluster.apiclient import Listing, Resource, WatchEvent
 from noderotation.simulator.cluster.errors import ApiError

@@ -1,7 +1,5 @@
 """A controller, its hooks and an API server in memory, moved on step by step."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta

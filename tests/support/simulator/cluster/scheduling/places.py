@@ -1,7 +1,5 @@
 """Places and Pods for the tests of scheduling."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from noderotation.simulator.cluster.objects import Obj

@@ -1,7 +1,5 @@
 """A store on a virtual clock, and small objects to put into it."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from noderotation.simulator.cluster.clock import VirtualClock

@@ -1,7 +1,5 @@
 """Webhooks to be asked: their configurations, and somebody who answers for them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Tests how finished Pods are taken out of a PodDisruptionBudget when there are too many Pods to list."""
 
-from __future__ import annotations
-
 from hooks.rotation.checks.may_move.budgets import read_budgets
 from hooks.rotation.model.pods import Budget
 from hooks.rotation.model.policy import Safety

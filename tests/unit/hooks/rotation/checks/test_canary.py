@@ -1,7 +1,5 @@
 """Tests which of two lanes goes first when both have decided to drain onto an unproven revision."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests when a DaemonSet's Pod that is not Ready on the successor says nothing about that node."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.rotation.checks.may_write.daemons import daemon_hazard

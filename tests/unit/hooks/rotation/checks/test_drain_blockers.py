@@ -1,7 +1,5 @@
 """Who holds up a drain: Karpenter's and the eviction API's rules, one by one, on values."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Tests how many nodes a rollout may rotate before its revision has soaked."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

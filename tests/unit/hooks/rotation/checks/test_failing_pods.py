@@ -1,7 +1,5 @@
 """Tests when the Pods that earlier rotations moved stop the next drain, and when they halt the NodePool."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta

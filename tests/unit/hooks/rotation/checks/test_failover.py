@@ -1,7 +1,5 @@
 """Tests which Pods count as primaries, and when their failover has happened."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -3,8 +3,6 @@
 The fixtures show the same through the whole hook; here each guard stands alone, on values.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 

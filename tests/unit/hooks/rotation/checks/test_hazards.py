@@ -1,7 +1,5 @@
 """Tests which drains would harm a Pod, and which of those the last chance permits."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

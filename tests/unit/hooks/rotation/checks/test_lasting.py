@@ -1,7 +1,5 @@
 """Tests which blockers ``onLastChance: Auto`` overrides, and from when."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any

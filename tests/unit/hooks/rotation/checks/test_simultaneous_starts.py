@@ -1,7 +1,5 @@
 """A NodePool waits briefly whenever another NodePool has just become free to start."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

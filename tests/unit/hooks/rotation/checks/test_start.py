@@ -1,7 +1,5 @@
 """The start checks block starts and retries. Those of the NodePool also block a fallback until its delete."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Tests which NodePools may provide a successor, and what a policy without a usable one reports."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

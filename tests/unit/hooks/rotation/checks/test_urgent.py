@@ -1,7 +1,5 @@
 """Tests what ``rotate --now`` overrides, and what it does not."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """What a dead rotation left: never anything that an anchor still refers to."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from hashlib import sha256

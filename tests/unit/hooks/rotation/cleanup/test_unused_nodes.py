@@ -1,7 +1,5 @@
 """In doubt, don't reap: each of the reap guards once false."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

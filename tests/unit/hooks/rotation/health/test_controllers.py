@@ -1,7 +1,5 @@
 """Tests which controller a Pod belongs to, and how that controller's Pods are counted."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.rotation.health.controllers import Health, read_health, read_pods, workload_of

@@ -1,7 +1,5 @@
 """Tests which Pods count as having left the old node since a rotation started."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

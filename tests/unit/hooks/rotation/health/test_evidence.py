@@ -1,7 +1,5 @@
 """Tests when a Pod that has not recovered is evidence against a new node."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests when the watch takes a Pod's repeated exit for the doing of a rotation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests which Pods of different controllers count as one workload."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests which of the Pods that earlier rotations moved count against their nodes' revision."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

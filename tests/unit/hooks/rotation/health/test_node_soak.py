@@ -1,7 +1,5 @@
 """Tests from when ``drift.soak`` counts on a node, and how few nodes a sync reads to find that out."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import pytest

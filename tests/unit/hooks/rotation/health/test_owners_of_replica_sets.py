@@ -1,7 +1,5 @@
 """Tests that all ReplicaSets of one owner count as one workload, whatever the owner's kind."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

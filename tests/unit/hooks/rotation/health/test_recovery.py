@@ -1,7 +1,5 @@
 """Tests when a moved workload has recovered, and what is reported if it has not."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

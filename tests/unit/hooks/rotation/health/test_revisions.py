@@ -1,7 +1,5 @@
 """Tests what proves that a node revision can run workloads."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

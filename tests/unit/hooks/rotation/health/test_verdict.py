@@ -1,7 +1,5 @@
 """Tests the verdict on a Pod, and the soak."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any

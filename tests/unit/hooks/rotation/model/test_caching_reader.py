@@ -1,7 +1,5 @@
 """A sync sends each read once."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

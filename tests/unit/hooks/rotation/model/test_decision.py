@@ -1,7 +1,5 @@
 """When to look again, and what a stamp can tell: a fixture's clock has whole seconds only."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Texts to durations and times, and back. Expected values come from Go's documentation and RFC 3339."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, timedelta, timezone
 

@@ -1,7 +1,5 @@
 """One entry in the table of reasons is enough for the hooks, the commands and the docs to explain it."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

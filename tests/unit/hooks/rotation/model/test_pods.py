@@ -1,7 +1,5 @@
 """Tests for what a PodDisruptionBudget derives from its fields."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.protocol.core import parse_pdb

@@ -1,7 +1,5 @@
 """Tests for what a RotationPolicy derives from its fields."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.protocol.policy import parse_policy

@@ -1,7 +1,5 @@
 """Quantities: Kubernetes' grammar, exact sums, one way of writing, and no patience for hostility."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

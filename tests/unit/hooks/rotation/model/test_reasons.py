@@ -1,7 +1,5 @@
 """The strings of the reasons: they reach logs, Events and metrics, so they are a contract."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import MISSING, fields
 

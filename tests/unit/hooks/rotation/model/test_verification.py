@@ -1,7 +1,5 @@
 """Tests that the phases of a verification are read from, and stored as, the released JSON."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import fields
 

@@ -1,7 +1,5 @@
 """Tests how long a return waits for the graceful drain's restart to be undone, and what its Event keeps."""
 
-from __future__ import annotations
-
 import json
 
 from hooks.rotation.model.moves import MoveState, MovingWorkload

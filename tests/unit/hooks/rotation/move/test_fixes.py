@@ -1,7 +1,5 @@
 """Tests which Pods show that the workload of a return has been fixed."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns

@@ -1,7 +1,5 @@
 """A move does not go on after a late pause, beside a crashing scout, or with a closed successor."""
 
-from __future__ import annotations
-
 import json
 import math
 

@@ -1,7 +1,5 @@
 """The status of a workload that is too large to be listed can still count a Pod that was just evicted."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.protocol.core import parse_pod

@@ -1,7 +1,5 @@
 """How many chances are left when exclusions take some away."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Tests for the weekly pauses that keep consolidation away from rotations."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

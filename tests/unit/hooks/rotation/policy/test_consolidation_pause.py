@@ -1,7 +1,5 @@
 """Tests how much of the week the printed pauses of consolidation take."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """When claims are due and in which order; and when time alone opens or shuts the gates."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 from itertools import permutations

@@ -1,7 +1,5 @@
 """Every finding: when it is there, when it isn't, and that its message says what to change."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Who governs a pool: the most specific selector; ties refuse; a broken winner stays the winner."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

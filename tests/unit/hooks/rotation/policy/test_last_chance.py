@@ -5,8 +5,6 @@ which includes recoveryTimeout. A last chance begins 17 minutes before the lates
 that an ordinary rotation and its cooldown take.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

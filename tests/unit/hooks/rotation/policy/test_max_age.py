@@ -1,7 +1,5 @@
 """When ``maxAge`` makes a node due, and what it leaves as it is."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 

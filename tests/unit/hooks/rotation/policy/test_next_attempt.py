@@ -1,7 +1,5 @@
 """The next attempt of a node, for each kind of wait. There is a window every night from 01:00 to 05:00."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """The derived figures, against a worked example."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any

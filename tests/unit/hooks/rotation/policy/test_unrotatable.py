@@ -1,7 +1,5 @@
 """NodePools in which nothing is ever rotated: each has a finding that says what to do."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 

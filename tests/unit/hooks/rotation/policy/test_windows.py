@@ -1,7 +1,5 @@
 """When windows are open. The cases by name are those of neighbouring projects' trackers."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 

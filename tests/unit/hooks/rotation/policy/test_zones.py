@@ -1,7 +1,5 @@
 """Which time zones are known; whatever the name is, no file outside the zone data is touched."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.rotation.policy.zones import fixed_offset_hint, is_known_zone, load_zone

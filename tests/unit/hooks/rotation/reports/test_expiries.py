@@ -1,7 +1,5 @@
 """Which expiries count as a missed last window, although the window has not closed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """A failed workload is urgent if it is down, the revision is at fault, or its node is about to expire."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

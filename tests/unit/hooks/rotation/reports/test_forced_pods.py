@@ -1,7 +1,5 @@
 """Tests which Pods of a draining node count as force-deleted."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, cast

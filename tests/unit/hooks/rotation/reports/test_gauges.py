@@ -1,7 +1,5 @@
 """The figures of a pool, whole, for worlds whose figures are counted by hand."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any

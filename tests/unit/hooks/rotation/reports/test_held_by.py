@@ -1,7 +1,5 @@
 """The status of a policy shows what blocks its NodePools."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """A workload that is down on a faulty node needs a person, unless a repair is about to bring it back."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """A window that closes on a due node is reported once, with the reason and the windows that are left."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

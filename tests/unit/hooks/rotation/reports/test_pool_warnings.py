@@ -1,7 +1,5 @@
 """What holds of a pool is named once for each policy generation, and once for each tie."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

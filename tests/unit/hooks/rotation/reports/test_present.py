@@ -3,8 +3,6 @@
 Node ``a`` is the old node with the good image, and Node ``new`` has the bad one.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The Ready condition: Invalid before Conflict, what to change, and when its status last changed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """When the end of a request, or of a rollout for drift, is reported."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Tests that the Events of workload safety stay within the size limit when they concern many Pods."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.rotation.checks.may_move.hazards import HAZARD_REASONS, Hazard, blocking_hazard

@@ -1,7 +1,5 @@
 """The status of a policy shows halts, verifications, canaries and drift loops."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

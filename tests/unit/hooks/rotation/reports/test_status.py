@@ -1,7 +1,5 @@
 """The figures of a RotationPolicy's status: which pools, which windows, and when they next change."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from itertools import permutations

@@ -1,7 +1,5 @@
 """Tests which node becomes the canary."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta

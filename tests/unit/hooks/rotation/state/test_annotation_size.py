@@ -1,7 +1,5 @@
 """Tests that the records of many busy lanes fit into the annotations of one NodePool."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """What counts the lanes of a pool beside the pass: keys, figures, findings, status."""
 
-from __future__ import annotations
-
 import json
 from datetime import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Our marks on a Node, beside whatever an operator put there."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """How rotations reserve parts of a workload."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.rotation.model.shares import (

@@ -1,7 +1,5 @@
 """Tests what a move learns from the other rotations of a shared workload."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """How a placeholder says where it must go, would rather go, and had better not go."""
 
-from __future__ import annotations
-
 from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.affinity import Manifest, node_affinity
 

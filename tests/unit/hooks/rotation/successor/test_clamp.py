@@ -1,7 +1,5 @@
 """The clamp of the placeholder's size, and what is told about it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from fractions import Fraction
 

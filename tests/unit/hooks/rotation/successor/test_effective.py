@@ -1,7 +1,5 @@
 """What Pods ask for, and which of them count."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from random import Random
 

@@ -3,8 +3,6 @@
 The two share no code: both read the same objects, each in its own way.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from itertools import permutations
 from random import Random

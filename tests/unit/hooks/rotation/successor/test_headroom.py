@@ -1,7 +1,5 @@
 """Room for one more node under a NodePool's limits."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests which image references count as valid."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks.rotation.successor.images import is_valid_reference

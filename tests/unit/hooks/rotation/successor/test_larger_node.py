@@ -1,7 +1,5 @@
 """When a placeholder Pod asks for a larger node, and which Pods count towards its size."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 

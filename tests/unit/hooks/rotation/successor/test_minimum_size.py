@@ -1,7 +1,5 @@
 """Tests which instance types the placeholder Pod leaves Karpenter to choose from."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

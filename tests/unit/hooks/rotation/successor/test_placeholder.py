@@ -1,7 +1,5 @@
 """The placeholder: its names, its whole manifest, and how it came to its size."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Which requirements of a node its successor has to meet."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

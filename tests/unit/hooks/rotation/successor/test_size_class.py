@@ -1,7 +1,5 @@
 """Tests which placeholder Pods may wait for a node at the same time."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

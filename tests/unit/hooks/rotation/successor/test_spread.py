@@ -1,7 +1,5 @@
 """Which preferences of the old node's Pods the placeholder Pod requires."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

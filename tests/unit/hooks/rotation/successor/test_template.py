@@ -1,7 +1,5 @@
 """What a template says of the next node, and when the Pods have no use for that."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Pods as the API server shows them, and what follows: a demand, a refusal, a misfit or a caveat."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime

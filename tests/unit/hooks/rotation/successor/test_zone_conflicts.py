@@ -1,7 +1,5 @@
 """Tests the search for Pods that keep a moving Pod out of a zone, in clusters of different sizes."""
 
-from __future__ import annotations
-
 import pytest
 
 from hooks import names

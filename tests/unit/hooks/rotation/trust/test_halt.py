@@ -1,7 +1,5 @@
 """Tests how long a new node must stay Ready to end a halt that a NotReady node has caused."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

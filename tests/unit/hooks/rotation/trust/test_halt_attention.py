@@ -1,7 +1,5 @@
 """Tests how a halted NodePool makes the NodePool of its failed successor look at the halt."""
 
-from __future__ import annotations
-
 from hooks.rotation.context import View
 from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.trust.halt_handover import call_attention

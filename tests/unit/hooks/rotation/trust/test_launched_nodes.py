@@ -1,7 +1,5 @@
 """Tests the verdict on nodes that Karpenter has launched by itself. The old nodes are the control group."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Tests what a verification reports about a rotation without a surge. The fixtures test the other rules."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hooks.rotation.model.lane import Lane

@@ -1,7 +1,5 @@
 """Tests which rotations stay under watch. The fixtures test what the watch then does."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Tests when a halt's faulty Node is closed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

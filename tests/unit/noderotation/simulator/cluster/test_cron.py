@@ -1,7 +1,5 @@
 """Cron schedules of disruption budgets."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """Go durations in a hook's timeout."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.durations import canonical, nanoseconds

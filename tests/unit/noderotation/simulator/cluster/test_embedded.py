@@ -1,7 +1,5 @@
 """The loop of the embedded cluster."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """Label selectors select as metav1.LabelSelector says."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.objects import Obj

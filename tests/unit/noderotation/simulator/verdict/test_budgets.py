@@ -1,7 +1,5 @@
 """What budgets ask for: numbers and percentages, of what the workloads want."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

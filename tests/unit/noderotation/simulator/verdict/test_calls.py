@@ -1,7 +1,5 @@
 """Hooks that fail again and again for the same object."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

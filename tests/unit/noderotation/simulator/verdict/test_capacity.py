@@ -1,7 +1,5 @@
 """Whether the placeholder held as much as the Pods of the old node need."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any
 

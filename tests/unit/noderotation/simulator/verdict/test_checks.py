@@ -1,7 +1,5 @@
 """What the verdict says about histories written by hand: each promise broken, by name."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.verdict.case import CORDON, DO_NOT_DISRUPT, Case, OperatorMark

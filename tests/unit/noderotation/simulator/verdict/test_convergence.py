@@ -1,7 +1,5 @@
 """Objects that are changed again and again."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from noderotation.simulator.verdict.case import Case

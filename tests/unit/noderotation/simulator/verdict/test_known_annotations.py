@@ -1,7 +1,5 @@
 """The verdict shares no code with the product, so its list of lasting annotations can fall behind."""
 
-from __future__ import annotations
-
 from hooks import names
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.stored import stored_keys

@@ -1,7 +1,5 @@
 """What the verdict says of several rotations at once, of recreated and of drifted nodes."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.demo.progress import Progress

@@ -1,7 +1,5 @@
 """Tests the bound on the nodes that noderotation causes to be launched in an hour."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

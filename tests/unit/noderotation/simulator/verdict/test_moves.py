@@ -1,7 +1,5 @@
 """Shows on histories written by hand that the verdict accepts a good move, and names each bad one."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 

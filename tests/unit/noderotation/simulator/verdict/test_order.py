@@ -1,7 +1,5 @@
 """Which rotation comes next, and when: what the verdict holds against it, and what it doesn't."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.verdict.case import Case

@@ -1,7 +1,5 @@
 """Whatever a history is made of, there is a verdict, and garbage is no pass."""
 
-from __future__ import annotations
-
 import copy
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A history's file has all that a verdict needs, also what operators marked."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

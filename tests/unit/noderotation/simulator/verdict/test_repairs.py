@@ -1,7 +1,5 @@
 """Only the repair of a bad node needs no window, no cooldown and no place in the queue."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """One rollout for each Pod at most, and none that is never over."""
 
-from __future__ import annotations
-
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.rollouts import one_rollout_each, tracking_ends
 from tests.support.simulator.verdict.histories import POOL, HistoryBuilder

@@ -1,7 +1,5 @@
 """What is read off a history about each rotation, and how long its parts took."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.verdict.history import Change, replay

@@ -1,7 +1,5 @@
 """The Service of a singleton always has a ready endpoint, unless its Pod fails by itself."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The only Pod of a Deployment goes after its successor is Ready: to whom that is promised."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.verdict.case import Case

@@ -1,7 +1,5 @@
 """An empty node that came for an attempt may go with it, and no other."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.verdict.case import Case

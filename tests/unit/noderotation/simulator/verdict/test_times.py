@@ -1,7 +1,5 @@
 """Times and durations as Kubernetes writes them, and the wall clock of a history."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

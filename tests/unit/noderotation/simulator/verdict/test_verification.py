@@ -1,7 +1,5 @@
 """Tests the checks that a successor is protected until recovery and cooldown are over, and no longer."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

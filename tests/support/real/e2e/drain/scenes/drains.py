@@ -1,7 +1,5 @@
 """Scenes in which somebody drains a node, and all goes well."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from threading import Barrier
 

@@ -1,7 +1,5 @@
 """Scenes in which a rollout can't do what it is for, or somebody undoes it."""
 
-from __future__ import annotations
-
 import json
 import time
 

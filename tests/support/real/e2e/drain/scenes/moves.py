@@ -3,8 +3,6 @@
 ``recoveryTimeout`` is shortened only once a new Pod has reported its error, so no healthy Pod can miss it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Drains of a node that has all Pods of two Deployments, with two and three replicas and no PDB."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import requests

@@ -1,7 +1,5 @@
 """Scenes in which Karpenter drains a node: its NodeClaim is deleted, by somebody or by a rotation."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from noderotation.simulator.verdict.case import Case

@@ -1,7 +1,5 @@
 """Scenes in which evictions are admitted at once, and nothing is started."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests which dead Pods are evicted, which get their node rotated, and which are left alone."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Tests the course of an eviction: its record, the closed Nodes, the write, and what it has shown."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Tests the record of nodes whose dead Pods a PDB keeps: when a sync writes it, and which rules it lifts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta

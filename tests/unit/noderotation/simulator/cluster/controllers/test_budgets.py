@@ -1,7 +1,5 @@
 """What a PodDisruptionBudget counts."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.apiclient import Resource

@@ -1,7 +1,5 @@
 """All controllers together: at rest, and the same each time."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.store.kinds import CONFIGMAPS, DEPLOYMENTS, EVENTS
 from noderotation.simulator.cluster.store.store import StoreEvent

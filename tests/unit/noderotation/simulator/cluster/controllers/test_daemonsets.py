@@ -1,7 +1,5 @@
 """DaemonSets: one Pod on each Node that suits."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.objects import Obj, name_of
 from noderotation.simulator.cluster.store.kinds import DAEMONSETS, NODES, PODS
 from tests.support.simulator.cluster.controllers.worlds import World

@@ -1,7 +1,5 @@
 """Deployments with their ReplicaSets."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER

@@ -1,7 +1,5 @@
 """What a Deployment tells about its rollout."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.store.kinds import DEPLOYMENTS
 from tests.support.simulator.cluster.controllers.worlds import restart, web_of

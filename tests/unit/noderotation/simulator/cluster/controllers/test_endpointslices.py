@@ -1,7 +1,5 @@
 """EndpointSlices say which Pods of a Service are ready."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER

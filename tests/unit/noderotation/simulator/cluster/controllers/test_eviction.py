@@ -1,7 +1,5 @@
 """Evictions: which one a budget lets pass."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.controllers.eviction import REFUSAL, BudgetRefusal, evict

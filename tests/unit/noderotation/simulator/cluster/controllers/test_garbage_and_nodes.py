@@ -1,7 +1,5 @@
 """What happens to objects without an owner, to Nodes that aren't well, and to the Pods of both."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from noderotation.simulator.cluster.controllers.garbagecollector import GarbageCollector

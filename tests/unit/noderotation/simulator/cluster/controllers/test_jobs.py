@@ -1,7 +1,5 @@
 """Tests that a Job runs Pods until enough of them have succeeded."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, RUN_FOR
 from noderotation.simulator.cluster.objects import labels_of

@@ -1,7 +1,5 @@
 """Kubelets: how Pods start and end."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES, UNREACHABLE_REGISTRIES

@@ -1,14 +1,11 @@
 """When a controller looks again, and what it does with refusals."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from random import Random
-from typing import ClassVar
+from typing import ClassVar, override
 
 import pytest
-from typing_extensions import override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.clock import VirtualClock

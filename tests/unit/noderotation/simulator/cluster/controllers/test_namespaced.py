@@ -1,11 +1,7 @@
 """A namespaced controller skips unchanged namespaces, and loses neither a timer nor a failed attempt."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
-from typing import ClassVar
-
-from typing_extensions import override
+from typing import ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.clock import VirtualClock

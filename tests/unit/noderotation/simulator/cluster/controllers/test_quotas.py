@@ -1,7 +1,5 @@
 """What a ResourceQuota says of itself."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.store.kinds import PODS, RESOURCEQUOTAS
 from tests.support.simulator.cluster.controllers.worlds import World
 

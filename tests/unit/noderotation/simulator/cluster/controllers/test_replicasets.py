@@ -1,7 +1,5 @@
 """Which Pods a ReplicaSet owns, and which it gives up first."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.controllers.replicasets import by_worth
 from noderotation.simulator.cluster.objects import Obj, controller_ref, labels_of, name_of
 from noderotation.simulator.cluster.store.kinds import PODS

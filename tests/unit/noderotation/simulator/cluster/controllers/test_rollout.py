@@ -1,7 +1,5 @@
 """The arithmetic of rollouts."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import pytest

@@ -1,7 +1,5 @@
 """The scheduler: binding, refusals and preemption."""
 
-from __future__ import annotations
-
 from random import Random
 
 from noderotation.simulator.cluster.controllers.scheduler import Scheduler

@@ -1,7 +1,5 @@
 """StatefulSets: names, order and updates."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.controllers.kubelets import KUBELET, READY_AFTER, STOP_AFTER
 from noderotation.simulator.cluster.objects import Obj, labels_of
 from noderotation.simulator.cluster.store.kinds import NODES, PODS, STATEFULSETS

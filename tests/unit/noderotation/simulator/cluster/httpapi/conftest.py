@@ -1,7 +1,5 @@
 """One API server on a world of its own for each test, and plain HTTP to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """What the API server tells about itself."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.httpapi import ApiServer, evictions
 from tests.support.simulator.cluster.httpapi.client import Client
 from tests.support.simulator.cluster.store.worlds import World

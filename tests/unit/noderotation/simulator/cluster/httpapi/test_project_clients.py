@@ -1,7 +1,5 @@
 """The API server before the clients of this project: the hooks' own, and Metacontroller's."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from datetime import timedelta

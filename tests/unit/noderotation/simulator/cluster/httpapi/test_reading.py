@@ -1,7 +1,5 @@
 """Gets and lists over HTTP."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.httpapi import ApiServer, Call

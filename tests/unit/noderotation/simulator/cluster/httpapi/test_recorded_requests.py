@@ -1,7 +1,5 @@
 """The API server, asked what a real kube-apiserver was asked, answers the same."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Beginning and end of an API server."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import struct

@@ -1,7 +1,5 @@
 """Subresources over HTTP: bindings, evictions, and whatever somebody answers for."""
 
-from __future__ import annotations
-
 import requests
 
 from noderotation.simulator.cluster.httpapi import ApiServer, SubresourceCall, evictions

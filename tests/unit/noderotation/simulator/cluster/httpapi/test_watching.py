@@ -1,7 +1,5 @@
 """Watches over HTTP."""
 
-from __future__ import annotations
-
 import threading
 from typing import Any
 

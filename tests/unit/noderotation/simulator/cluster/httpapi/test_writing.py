@@ -1,7 +1,5 @@
 """Writes over HTTP."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.objects import Obj

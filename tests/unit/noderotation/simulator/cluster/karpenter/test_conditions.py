@@ -1,7 +1,5 @@
 """Status conditions follow operatorpkg's rules."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 from noderotation.simulator.cluster.karpenter.conditions import OF_CLAIMS, Conditions

@@ -1,7 +1,5 @@
 """What Karpenter does of its own will: empty, drifted and dispensable machines."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

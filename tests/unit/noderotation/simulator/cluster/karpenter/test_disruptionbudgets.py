@@ -1,7 +1,5 @@
 """How many machines Karpenter may disrupt of its own will."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

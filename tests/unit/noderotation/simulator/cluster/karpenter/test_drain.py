@@ -1,7 +1,5 @@
 """Whom a drain evicts, deletes and waits for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Karpenter ignores some Pending Pods. It must not ignore the Pods that noderotation ships."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The instance types are KWOK's, and can be extended."""
 
-from __future__ import annotations
-
 from noderotation.simulator.cluster.karpenter.instancetypes import instance_type, kwok_catalogue
 from noderotation.simulator.cluster.karpenter.quantities import resource_list
 

@@ -1,7 +1,5 @@
 """From a NodeClaim to its Ready Node, or to its giving up."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from noderotation.simulator.cluster.karpenter.instancetypes import kwok_catalogue

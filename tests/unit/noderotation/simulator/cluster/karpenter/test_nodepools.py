@@ -1,7 +1,5 @@
 """A NodePool's own state."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from noderotation.simulator.cluster.objects import annotations_of

@@ -1,7 +1,5 @@
 """Which offers meet which requirements."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue, instance_type

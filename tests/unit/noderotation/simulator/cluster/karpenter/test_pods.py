@@ -1,7 +1,5 @@
 """What Karpenter makes of a Pod's state."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

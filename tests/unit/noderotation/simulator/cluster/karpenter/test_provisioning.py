@@ -1,7 +1,5 @@
 """Which machines come for Pods that found no place, and when."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """NodePools, NodeClaims and Nodes look as they did in the recorded rotation, at each step."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterator

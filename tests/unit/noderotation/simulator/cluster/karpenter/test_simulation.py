@@ -1,7 +1,5 @@
 """Where the scheduling simulation puts Pods, without any cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

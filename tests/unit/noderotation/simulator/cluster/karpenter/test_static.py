@@ -1,7 +1,5 @@
 """Pools of a fixed size."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from noderotation.simulator.cluster.objects import is_terminating, name_of

@@ -1,7 +1,5 @@
 """The end of a machine: drain, deadline, instance."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a hook may answer (hook API v2 is decoded strictly)."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.errors import HookCallError

@@ -1,7 +1,5 @@
 """What becomes of attachments: deleted, created, left alone, refused."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,9 +1,8 @@
 """A CompositeController without children, step by step: when its hook is asked, how a status is kept."""
 
-from __future__ import annotations
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.errors import ApiError, HookCallError, InvalidControllerError

@@ -1,7 +1,5 @@
 """What is read from a controller object, and what is refused instead of being ignored."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.errors import InvalidControllerError

@@ -1,7 +1,5 @@
 """Which related objects a parent gets, and for how long a customize answer is kept."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """When a parent is synced again: resyncAfterSeconds, backoff, 429."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.errors import ApiError, HookCallError

@@ -1,7 +1,5 @@
 """What makes the controller sync a parent, and what doesn't."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.apiclient import Resource

@@ -1,7 +1,5 @@
 """Resources are looked up by plural or by kind, and remembered."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.apiclient import Resource

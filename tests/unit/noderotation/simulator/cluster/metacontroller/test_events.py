@@ -1,7 +1,5 @@
 """SyncError Events have the shape and the limits of Metacontroller's recorder."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

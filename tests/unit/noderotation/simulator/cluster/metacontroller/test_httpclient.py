@@ -1,7 +1,5 @@
 """The API port over HTTP."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """An informer keeps a copy and tells of changes in order."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.apiclient import WatchEvent

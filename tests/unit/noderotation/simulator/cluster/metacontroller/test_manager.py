@@ -1,7 +1,5 @@
 """Controllers run, change and stop with their objects; real threads, an API in memory."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

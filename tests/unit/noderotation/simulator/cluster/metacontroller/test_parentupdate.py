@@ -1,7 +1,5 @@
 """What one sync does with the parent, and whether it goes on to the attachments."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.errors import ApiError

@@ -1,7 +1,5 @@
 """The stand-in for Metacontroller as a process of its own."""
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

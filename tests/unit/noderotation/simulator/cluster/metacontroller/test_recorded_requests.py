@@ -1,7 +1,5 @@
 """The stand-in's requests are those of a real Metacontroller, whole, for the same world."""
 
-from __future__ import annotations
-
 import copy
 import json
 

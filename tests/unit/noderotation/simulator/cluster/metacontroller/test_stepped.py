@@ -1,7 +1,5 @@
 """The stand-in for Metacontroller on a store, step by step."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass, field

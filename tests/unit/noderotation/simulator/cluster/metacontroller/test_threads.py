@@ -1,7 +1,5 @@
 """Threads that start and end together."""
 
-from __future__ import annotations
-
 import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 

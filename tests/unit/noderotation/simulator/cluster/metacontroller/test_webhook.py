@@ -1,7 +1,5 @@
 """A hook is called over HTTP as Metacontroller calls it."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from pathlib import Path

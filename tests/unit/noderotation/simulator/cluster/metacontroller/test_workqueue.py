@@ -1,7 +1,5 @@
 """The work queue has client-go's semantics."""
 
-from __future__ import annotations
-
 import threading
 import time
 

@@ -1,7 +1,5 @@
 """Which Pod fits which Node, and why not."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.objects import Obj

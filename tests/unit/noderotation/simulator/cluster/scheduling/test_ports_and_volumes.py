@@ -1,7 +1,5 @@
 """What a Pod takes of a Node beside its requests."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.objects import Obj

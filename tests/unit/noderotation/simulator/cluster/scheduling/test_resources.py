@@ -1,7 +1,5 @@
 """Amounts, and what a Pod takes of a Node."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 
 import pytest

@@ -1,7 +1,5 @@
 """Which of the places that fit a Pod is taken."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.objects import Obj

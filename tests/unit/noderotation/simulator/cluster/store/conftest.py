@@ -1,7 +1,5 @@
 """One world for each test."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.simulator.cluster.store.worlds import World

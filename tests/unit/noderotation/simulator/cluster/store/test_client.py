@@ -1,7 +1,5 @@
 """The client of a store in the same process."""
 
-from __future__ import annotations
-
 import threading
 
 import pytest

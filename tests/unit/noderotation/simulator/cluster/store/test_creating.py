@@ -1,7 +1,5 @@
 """What a new object gets: identity, defaults, a first status."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

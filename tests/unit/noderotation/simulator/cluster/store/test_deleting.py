@@ -1,7 +1,5 @@
 """What a delete does to each kind of object, and when it is over."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Events, which are served under two API versions."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.objects import Obj

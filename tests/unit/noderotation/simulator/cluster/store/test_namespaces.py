@@ -1,7 +1,5 @@
 """Namespaces: places to create in, and their end."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.store.apierrors import RefusedError

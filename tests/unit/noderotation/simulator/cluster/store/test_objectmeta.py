@@ -1,7 +1,5 @@
 """How names, labels and annotations may be spelt."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.objects import Obj

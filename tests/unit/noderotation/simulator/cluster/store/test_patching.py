@@ -1,7 +1,5 @@
 """Patches of every kind."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

@@ -1,7 +1,5 @@
 """What admission does to Pods: priority, tolerations, requests and limits."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.objects import Obj

@@ -1,7 +1,5 @@
 """Selectors in queries."""
 
-from __future__ import annotations
-
 import pytest
 
 from noderotation.simulator.cluster.apiclient import Resource

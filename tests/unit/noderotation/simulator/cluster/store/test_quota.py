@@ -1,7 +1,5 @@
 """ResourceQuotas on the creation of Pods."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """What reads hand out."""
 
-from __future__ import annotations
-
 import threading
 
 import pytest

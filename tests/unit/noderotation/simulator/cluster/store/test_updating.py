@@ -1,7 +1,5 @@
 """What updates change, and what they leave."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

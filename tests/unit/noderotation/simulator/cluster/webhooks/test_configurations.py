@@ -1,7 +1,5 @@
 """Which webhooks are about a request."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 
 import pytest

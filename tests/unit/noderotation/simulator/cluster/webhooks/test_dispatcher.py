@@ -1,12 +1,10 @@
 """What webhooks are asked, and what becomes of each answer and of none."""
 
-from __future__ import annotations
-
 import logging
 import threading
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.objects import Obj

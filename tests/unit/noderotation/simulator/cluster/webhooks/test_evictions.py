@@ -1,7 +1,5 @@
 """Evictions pass through the webhooks: byte by byte as recorded, before any budget, or not at all."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
