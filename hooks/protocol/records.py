@@ -7,7 +7,7 @@ release can add some.
 from dataclasses import fields, is_dataclass
 from datetime import datetime
 from functools import lru_cache
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from pydantic import ValidationError
 
@@ -28,30 +28,30 @@ from hooks.rotation.model.records import (
 )
 from hooks.rotation.model.urgent import Repairs, UrgentRequest
 
-type AnyRecord = (
-    VerificationRecord
-    | Watch
-    | FailedRotations
-    | Unrecovered
-    | Shortages
-    | DriftProbe
-    | PullRecord
-    | HealthUnknown
-    | Hold
-    | MoveState
-    | Returns
-    | UrgentRequest
-    | Repairs
-    | ManagedBudgets
+# Two functions share these constraints, which type parameters would have to repeat.
+Record = TypeVar(
+    "Record",
+    VerificationRecord,
+    Watch,
+    FailedRotations,
+    Unrecovered,
+    Shortages,
+    DriftProbe,
+    PullRecord,
+    HealthUnknown,
+    Hold,
+    MoveState,
+    Returns,
+    UrgentRequest,
+    Repairs,
+    ManagedBudgets,
 )
 
 STORED_YEARS: Final = range(1970, 9000)
 """The years that a stored time may have. The range leaves room to add any duration to the time."""
 
 
-def parse_record[Record: AnyRecord](
-    kind: type[Record], text: str | None
-) -> Record | Malformed | None:
+def parse_record(kind: type[Record], text: str | None) -> Record | Malformed | None:  # noqa: UP047
     """Parse an annotation's value as a record. Return None if it is missing, and ``Malformed`` if invalid."""
     shape: type = kind
     record: Record | Malformed | None = None if text is None else _parse(shape, text)
@@ -79,7 +79,7 @@ def _has_valid_times(value: object) -> bool:
     )
 
 
-def valid_record[Record: AnyRecord](kind: type[Record], text: str | None) -> Record | None:
+def valid_record(kind: type[Record], text: str | None) -> Record | None:  # noqa: UP047
     """Return the record that ``text`` contains, or None if the annotation is missing or invalid."""
     record = parse_record(kind, text)
     return None if isinstance(record, Malformed) else record
