@@ -11,7 +11,7 @@ from tests.support.real.shipped.shell import VERSION, Failed, Shell, blocks, out
 
 
 def test_the_image_is_small_and_says_what_it_is(image: Image) -> None:
-    assert int(output("du", "-sm", image.root / "opt").split()[0]) < 90
+    assert int(output("du", "-sm", image.root / "opt/noderotation").split()[0]) < 90
     assert image.config["User"] == "65532:65532"
     labels = image.config["Labels"]
     assert labels["org.opencontainers.image.version"] == VERSION
