@@ -1,6 +1,6 @@
 """Compares noderotation with Karpenter's own drift, by replacing all nodes of the same realistic NodePool.
 
-Each arm runs three times, which takes about 90 minutes in total. ``--runs`` and ``--arm`` shorten that.
+Each arm runs three times, which takes about 80 minutes in total. ``--runs`` and ``--arm`` shorten that.
 """
 
 from collections.abc import Mapping, Sequence
