@@ -21,14 +21,14 @@ MODULES = Path(__file__).with_name("programs")
 OLDEST_KARPENTER = os.environ.get("NODEROTATION_OLDEST_KARPENTER") == "1"
 """Whether the tests run the oldest supported Karpenter instead of the newest."""
 KARPENTER_MODULE = "karpenter-oldest" if OLDEST_KARPENTER else "karpenter"
-KUBERNETES_VERSION = "v1.36.3"
+KUBERNETES_VERSION = "v1.37.4"
 STRIPPED = "-s -w"
 VERSIONED = " ".join(
     (
         STRIPPED,
         f"-X k8s.io/component-base/version.gitVersion={KUBERNETES_VERSION}",
         "-X k8s.io/component-base/version.gitMajor=1",
-        "-X k8s.io/component-base/version.gitMinor=36",
+        "-X k8s.io/component-base/version.gitMinor=37",
     )
 )
 """Without these link flags the API server reports a version that kubectl can't read."""
