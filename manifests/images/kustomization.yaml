@@ -7,7 +7,7 @@ images:
   # The hook server and the eviction webhook use this image, which is built from the Dockerfile. Do not change
   # `name`. To use your own registry, add the line `newName: registry.example.com/...`.
   - name: noderotation-hooks
-    newTag: 0.8.0 # make version
+    newTag: 0.9.0 # make version
   # The placeholder Pods use this image. Every rotated node must be able to pull it.
   - name: registry.k8s.io/pause
     newTag: "3.10"
@@ -18,7 +18,7 @@ patches:
     patch: |-
       - op: add
         path: /metadata/labels/app.kubernetes.io~1version
-        value: 0.8.0 # make version
+        value: 0.9.0 # make version
       - op: add
         path: /spec/template/metadata/labels/app.kubernetes.io~1version
-        value: 0.8.0 # make version
+        value: 0.9.0 # make version
