@@ -5,5 +5,5 @@ from typing import Final
 
 ROOT: Final = Path(__file__).parents[2]
 FIXTURES: Final = ROOT / "tests" / "fixtures"
-PREVIOUS_RELEASE: Final = "73e20ce7"
-"""The commit of release 0.7.0, from which the tests upgrade."""
+PREVIOUS_RELEASE: Final = "ac42798b"
+"""The commit of release 0.8.0, from which the tests upgrade."""

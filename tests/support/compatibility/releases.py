@@ -9,6 +9,11 @@ import pytest
 from tests.support.compatibility.clusters import Cluster, read
 
 RELEASED: Final = Path(__file__).with_name("released")
+CLUSTER_FILES: Final = (
+    *("rotations", "safeguards", "moves", "backups"),
+    *("deployments", "evictions", "histories"),
+)
+"""The names of a release's JSON files that have clusters."""
 
 
 def files(name: str) -> list[Path]:

@@ -1,0 +1,38 @@
+"""The values that Helm stores with a release of the chart, and from which ``helm upgrade`` starts."""
+
+import json
+import subprocess
+import tempfile
+from pathlib import Path
+from typing import Final
+
+from tests.support.checkout import ROOT
+from tests.support.compatibility.clusters import Json
+
+_IMAGE: Final = "image.repository=registry.example.com/noderotation-hooks"
+_INSTALLATIONS: Final = {
+    "the README's command": f"{_IMAGE},recommended=true,metacontroller.install=true",
+    "only the image": _IMAGE,
+    "single values": f"{_IMAGE},moveFirst.enabled=true,detachPods.enabled=false,drain.enabled=true,"
+    "drain.certificate=generated,monitoring.enabled=true",
+}
+"""Each is the argument of ``--set``. When a value is removed, replace it here with today's way."""
+
+
+def helm_releases() -> Json:
+    """Return the chart's own values, and the user's values of each installation. This needs Helm."""
+    releases = {title: _release(values) for title, values in _INSTALLATIONS.items()}
+    return {
+        "defaults": next(iter(releases.values()))["chart"]["values"],
+        "releases": {title: release["config"] for title, release in releases.items()},
+    }
+
+
+def _release(values: str) -> Json:
+    chart = ROOT / "charts" / "noderotation"
+    command = ["helm", "install", "noderotation", str(chart), "--namespace=kube-system"]
+    with tempfile.TemporaryDirectory() as folder:
+        no_cluster = f"--kubeconfig={Path(folder, 'none')}"
+        flags = [no_cluster, "--dry-run=client", "--output=json", f"--set={values}"]
+        release: Json = json.loads(subprocess.check_output([*command, *flags]))
+    return release
