@@ -39,7 +39,6 @@ def choose_proxy(server: str, proxy_url: object = None) -> str | None:
             raise NotConfigured(f"the value in {source} is not a string. {_ADVICE}")
         _check_url(proxy_url, source)
         return proxy_url
-    # The client library reads the environment too, but its version 35 loses NO_PROXY.
     proxies = getproxies()
     url = proxies.get(urlsplit(server).scheme) or proxies.get("all")
     if not url:

@@ -22,7 +22,7 @@ from tests.support.compatibility.clusters import Cluster, Json
 from tests.support.compatibility.marks import PREFIX, note
 from tests.support.compatibility.program import says
 from tests.support.compatibility.rotations import MOST, POLICIES, Continuation
-from tests.support.compatibility.surface.outputs import shape
+from tests.support.compatibility.shapes import shape
 from tests.support.journeys import safety_journeys as safety
 from tests.support.journeys.surroundings import vanish
 from tests.support.objects.world import NOW, YOUNG, node, nodeclaim

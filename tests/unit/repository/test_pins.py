@@ -11,7 +11,7 @@ from packaging.version import Version
 
 from tests.support.checkout import ROOT
 
-FILES = ("runtime.txt", "dev.txt", "build.txt", "lock.txt", "lowest.txt")
+FILES = ("runtime.txt", "dev.txt", "build.txt", "lock.txt")
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 PIN = re.compile(
     r"^([a-z0-9-]+)==(\S+) \\\n((?:    --hash=sha256:[0-9a-f]{64}.*\n)+)", re.MULTILINE
@@ -35,7 +35,7 @@ def test_each_requirement_is_pinned_with_its_hashes(name: str) -> None:
     assert min(hashes for _, hashes in pins(name).values()) >= 1
 
 
-@pytest.mark.parametrize("name", [*FILES, "dev.in", "lock.in", "lowest.in"])
+@pytest.mark.parametrize("name", [*FILES, "dev.in", "lock.in"])
 def test_no_index_is_named(name: str) -> None:
     text = (ROOT / "requirements" / name).read_text()
     assert re.findall(r"://|--(?:extra-)?index|--find-links|--trusted", text) == []
@@ -50,8 +50,8 @@ def test_each_dependency_is_pinned_within_its_bounds(requirement: Requirement) -
 @pytest.mark.parametrize("requirement", NEEDED, ids=str)
 def test_each_lower_bound_is_the_version_that_is_tested(requirement: Requirement) -> None:
     (bound,) = (one.version for one in requirement.specifier if one.operator == ">=")
-    pin, _ = pins("lowest.txt")[canonicalize_name(requirement.name)]
-    assert Version(pin) == Version(bound), "Edit requirements/lowest.in, and run `make lock`."
+    pin, _ = pins("runtime.txt")[canonicalize_name(requirement.name)]
+    assert Version(pin) == Version(bound), "Raise the bound in pyproject.toml."
 
 
 @pytest.mark.parametrize("name", ["runtime.txt", "dev.txt"])
@@ -60,7 +60,7 @@ def test_what_is_installed_is_what_is_pinned(name: str) -> None:
     assert {package: version(package) for package in expected} == expected
 
 
-@pytest.mark.parametrize(("name", "times"), [("Makefile", 3), ("release/install", 2)])
+@pytest.mark.parametrize(("name", "times"), [("Makefile", 2), ("release/install", 2)])
 def test_pins_are_installed_without_looking_for_more(name: str, times: int) -> None:
     """Pip resolves ``coverage[toml]`` apart from a pinned ``coverage``, and takes the newest."""
     found = re.findall(r"pip install .*--require-hashes", (ROOT / name).read_text())
@@ -92,11 +92,6 @@ def test_the_pins_are_whole(name: str) -> None:
 def test_both_files_agree() -> None:
     runtime, dev = pins("runtime.txt"), pins("dev.txt")
     assert [name for name in runtime.keys() & dev.keys() if runtime[name] != dev[name]] == []
-
-
-def test_the_client_that_sends_no_token_is_excluded() -> None:
-    (client,) = [one for one in NEEDED if one.name == "kubernetes"]
-    assert not client.specifier.contains("36.0.0")
 
 
 @pytest.mark.parametrize("script", ["noderotation", "kubectl-noderotation"])

@@ -1,4 +1,4 @@
-"""What the commands print for programs: the members of their JSON, and the types of these."""
+"""The members of a JSON value and their types, for the parts of an answer whose wording may change."""
 
 from typing import Any, Final
 
