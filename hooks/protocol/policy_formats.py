@@ -19,11 +19,13 @@ from hooks.rotation.policy.zones import is_known_zone
 
 CALENDAR: Final = "calendar"
 AGE_KEYWORDS: Final = ("auto", CALENDAR)
+NO_DEADLINE: Final = "Never"
 _GO_DURATION: Final = (
     "[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|\u00b5s|\u03bcs|ms|s|m|h))+)"
 )
 DURATION: Final = f"^{_GO_DURATION}$"
 AGE_THRESHOLD: Final = f"^({'|'.join(AGE_KEYWORDS)}|{_GO_DURATION})$"
+DEADLINE: Final = f"^({NO_DEADLINE}|{_GO_DURATION})$"
 WINDOW_START: Final = "^([01][0-9]|2[0-3]):[0-5][0-9]$"
 WINDOW_END: Final = "^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$"
 TIME_ZONE: Final = "^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+)*$"
@@ -84,13 +86,13 @@ def _pattern_validator(pattern: str, max_length: int, kind: str, message: str) -
 def _duration_validator(minimum: timedelta, message: str) -> Callable[[str], str]:
     """Return a validator that requires a duration string to be at least ``minimum``.
 
-    A shorter duration raises an error with the text ``message``. The ``AGE_KEYWORDS`` are accepted too.
-    Like the CRD, the validator also rejects a duration beyond Go's limit of about 292 years.
+    A shorter duration raises an error with the text ``message``. A keyword that the field's pattern allows
+    is accepted. Like the CRD, the validator rejects a duration beyond Go's limit of about 292 years.
     """
 
     def check(text: str) -> str:
         try:
-            long_enough = text in AGE_KEYWORDS or parse_duration(text) >= minimum
+            long_enough = text in {*AGE_KEYWORDS, NO_DEADLINE} or parse_duration(text) >= minimum
         except ValueError:
             raise _validation_error("size", "must be shorter than 292 years") from None
         if not long_enough:
@@ -139,6 +141,14 @@ NonNegativeDuration = Annotated[
     _string_schema(DURATION, 64),
 ]
 """A Go duration string, such as ``15m``, that is zero or greater."""
+
+Deadline = Annotated[
+    str,
+    _pattern_validator(DEADLINE, 64, "duration", 'must be "Never" or a duration such as 120h'),
+    AfterValidator(_duration_validator(_MIN_POSITIVE_DURATION, _POSITIVE_MESSAGE)),
+    _string_schema(DEADLINE, 64),
+]
+"""The value of ``spec.drift.deadline``: ``Never``, or a Go duration that is greater than zero."""
 
 AgeThreshold = Annotated[
     str,

@@ -100,9 +100,7 @@ _EXAMPLES: Final[Mapping[str, str]] = MappingProxyType(
     }
 )
 """A valid value for each field of a RotationPolicy that holds an object or a list of objects."""
-_OFF: Final[Mapping[str, str]] = MappingProxyType(
-    {"jobs": "{enabled: false}", "safety": "{workloadChecks: Warn}"}
-)
+_OFF: Final[Mapping[str, str]] = MappingProxyType({"jobs": "{enabled: false}"})
 """The value that turns a section off, for each section that is on by default."""
 
 

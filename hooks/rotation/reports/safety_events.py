@@ -33,39 +33,22 @@ from hooks.rotation.state.halt import (
 
 
 def forced_drain_events(
-    policy: Policy,
-    pool: Pool,
-    claim: Claim,
-    hazards: Sequence[Hazard],
-    now: datetime,
-    *,
-    enforced: bool,
+    policy: Policy, pool: Pool, claim: Claim, hazards: Sequence[Hazard], now: datetime
 ) -> Iterator[EmitEvent]:
-    """Yield the Warnings that name every Pod that the drain of ``claim`` is expected to harm.
-
-    With ``enforced``, the node is on its last chance. Otherwise the policy only warns, and each Event has
-    the reason for which the node would have been skipped.
-    """
+    """Yield the Warnings that name every Pod that the last chance of ``claim`` is expected to harm."""
     cause = "waiting any longer could let a node expire"
     if drift_deadline(policy, claim) <= now:
         cause = "the node has been Drifted for longer than drift.deadline"
-    if not enforced:
-        cause = "safety.workloadChecks is Warn"
-    by_reason: dict[str, list[str]] = {}
-    for hazard in hazards:
-        reason = names.LAST_CHANCE_TAKEN if enforced else hazard.reason
-        by_reason.setdefault(reason, []).append(hazard.detail)
     lead = (
         f"noderotation is draining Node {claim.node_name[:64]} despite a risk to its Pods, "
         f"because {cause}."
     )
     advice = "Check that the affected workloads recover after the drain."
-    for reason, details in by_reason.items():
-        for text in join_into_parts(details, ". ", MAX_MESSAGE - len(lead) - len(advice)):
-            note = f"{lead} {text}. {advice}"
-            yield event_about(
-                claim, event_name(pool.uid, claim.uid, reason, text), reason, note, now
-            )
+    reason = names.LAST_CHANCE_TAKEN
+    details = [hazard.detail for hazard in hazards]
+    for text in join_into_parts(details, ". ", MAX_MESSAGE - len(lead) - len(advice)):
+        note = f"{lead} {text}. {advice}"
+        yield event_about(claim, event_name(pool.uid, claim.uid, reason, text), reason, note, now)
 
 
 def verification_event(
@@ -132,13 +115,11 @@ def resumed_event(pool: Pool, failures: FailedRotations, why: str, now: datetime
     return replace(event, notice=Notice(f"NodePool {pool.name} is no longer halted", advice))
 
 
-def drift_loop_event(pool: Pool, probe: DriftProbe, now: datetime, *, enforced: bool) -> EmitEvent:
+def drift_loop_event(pool: Pool, probe: DriftProbe, now: datetime) -> EmitEvent:
     """Return the Warning that the NodePool's new nodes are Drifted from their creation."""
     effect = (
         "noderotation rotates no more drifted nodes until the NodePool's template changes, or "
         f"until you run `noderotation resume {pool.name}`."
-        if enforced
-        else "Rotations for drift continue, because safety.workloadChecks is Warn."
     )
     note = (
         f"Karpenter marked both NodeClaim {probe.claim} and its replacement, NodeClaim"

@@ -64,8 +64,7 @@ def reserve_workloads(lane: Lane, workloads: frozenset[str]) -> Changes:
 
 def begin_verification(lane: Lane, now: datetime) -> Changes:
     """Return the NodePool annotation changes that begin to await the workloads of the lane's rotation."""
-    # With `workloadChecks: Warn` the lane's previous rotation may still be unverified. That verification is
-    # kept, because no verification would ever time out if each replaced the last.
+    # The verification can begin before the old node is gone, and must not begin again then.
     if lane.to_verify is None or lane.pending_verification is not None:
         return {}
     return {names.VERIFYING: to_annotation(replace(lane.to_verify, completed=now))}

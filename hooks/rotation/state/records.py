@@ -12,7 +12,7 @@ from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.moves import MoveState, Returns
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.policy import Policy, Safety
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import (
     DriftProbe,
     FailedRotations,
@@ -60,13 +60,6 @@ def _to_json(value: object) -> object:
     if isinstance(value, tuple):
         return [_to_json(part) for part in value]
     return format_timestamp(value) if isinstance(value, datetime) else value
-
-
-def blocks_lane(move: VerificationRecord | None, policy: Policy) -> bool:
-    """Return whether the next rotation must wait for the verification of the finished rotation ``move``."""
-    # A rotation without a successor waits for its Pods even with `workloadChecks: Warn`. Otherwise Recreate
-    # would delete one node after another, whether or not any replacement works.
-    return move is not None and move.pending and (policy.safety.enforce or not move.surge)
 
 
 def recovery_deadline(

@@ -16,7 +16,6 @@ from hooks.rotation.checks.may_move.hazards import (
     job_hazards,
 )
 from hooks.rotation.checks.may_start.simultaneous_drains import end_of_head_start
-from hooks.rotation.checks.may_write.daemons import daemon_hazard
 from hooks.rotation.context import GovernedRotation, Rotation
 from hooks.rotation.model.decision import (
     SHORT_RESYNC_DELAY,
@@ -167,26 +166,15 @@ def _hazard_warnings(rotation: GovernedRotation) -> tuple[Write, ...]:
     lane = rotation.lane
     # Of all hazards, a lasting one that refuses the eviction has the earliest last chance.
     earliest = Queued(claim, not_before=first_forced_start(policy, claim, ALWAYS, now))
-    if (
-        safety.enforce
-        and lane.last_chance != claim.name
-        and not on_last_chance(policy, (earliest,), now)
-    ):
+    if lane.last_chance != claim.name and not on_last_chance(policy, (earliest,), now):
         # No hazard can be overridden yet, and the delete guard refuses a harmful drain.
         return ()
     hazards = find_hazards(rotation.reader, safety, claim, now)
-    if not safety.enforce and rotation.host is not None:
-        hazards += filter(None, (daemon_hazard(rotation.reader, claim, rotation.host),))
-    jobs = job_hazards(rotation.reader, policy, claim, now)
-    counted = hazards + jobs if safety.enforce else jobs
-    last_chance = is_last_chance(policy, lane, claim, counted, now)
-    if blocking_hazard(counted, policy, claim, now, last_chance=last_chance) is not None:
+    hazards += job_hazards(rotation.reader, policy, claim, now)
+    last_chance = is_last_chance(policy, lane, claim, hazards, now)
+    if blocking_hazard(hazards, policy, claim, now, last_chance=last_chance) is not None:
         return ()
-    forced, tolerated = (hazards + jobs, []) if safety.enforce else (jobs, hazards)
-    return (
-        *forced_drain_events(policy, pool, claim, forced, now, enforced=True),
-        *forced_drain_events(policy, pool, claim, tolerated, now, enforced=False),
-    )
+    return tuple(forced_drain_events(policy, pool, claim, hazards, now))
 
 
 def step_back(rotation: GovernedRotation) -> Decision:

@@ -65,7 +65,7 @@ def completed(view: View) -> Decision:
     policy = view.governance.policy
     move = view.lane.to_verify
     # The successor stays protected during the verification. Its markers are removed as orphans afterwards.
-    kept = move.successor if move and policy and policy.safety.enforce else None
+    kept = move.successor if move and policy else None
     released = (write for write in unprotect(view) if write.node != kept)
     return Decision(
         Step.COMPLETED,

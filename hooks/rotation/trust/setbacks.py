@@ -64,8 +64,6 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
     # The records outlast a policy that is missing or invalid for a while.
     if policy is None:
         return upkeep + warnings + _store(view, failures, broken, view.pool.watch)
-    if not policy.safety.enforce:
-        return upkeep + warnings + _store(view, None, [], NOTHING_WATCHED)
     halt = halt_of(replace(view.pool, failures=failures), policy)
     if handed_over := halt_to_take_over(view, policy):
         halt = handed_over if halt is None else _add_failure(halt, handed_over)

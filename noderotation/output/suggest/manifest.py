@@ -7,7 +7,7 @@ from typing import Any, Final
 from hooks import names
 from hooks.rotation.model.durations import format_manifest_duration, format_timestamp
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.policy import DEFAULT_POLICY, Jobs, Policy, default_jobs
+from hooks.rotation.model.policy import DEFAULT_JOBS, DEFAULT_POLICY, Jobs, Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.windows import day_names, format_clock
 
@@ -34,7 +34,7 @@ def manifest_of(policy: Policy, stored: Policy | None = None) -> Fields:
         ],
         **_differences(_settings(policy), _settings(DEFAULT_POLICY), _settings(stored or policy)),
     }
-    if policy.jobs != default_jobs(policy.safety):
+    if policy.jobs != DEFAULT_JOBS:
         jobs = policy.jobs
         spec["jobs"] = (
             {"enabled": False} if jobs is None else _differences(_jobs(jobs), _jobs(Jobs()))
@@ -121,7 +121,6 @@ def _settings(policy: Policy) -> Fields:
             "forcefulFallback": {"enabled": policy.fallback},
         },
         "safety": {
-            "workloadChecks": "Enforce" if safety.enforce else "Warn",
             "onLastChance": safety.on_last_chance.value,
             "recoveryTimeout": safety.recovery_timeout,
             "canarySoak": safety.canary_soak,

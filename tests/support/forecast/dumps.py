@@ -10,6 +10,7 @@ from hooks import names
 from hooks.rotation.model.durations import format_timestamp, parse_duration
 from noderotation.commands.main import group
 from tests.support.checkout import ROOT
+from tests.support.seed_settings import surge_only
 
 type Object = dict[str, Any]
 NOW = datetime(2026, 11, 2, tzinfo=UTC)
@@ -38,7 +39,7 @@ def policy(hours: str = "02:00-03:00", zone: str = "UTC", **spec: object) -> Obj
         "apiVersion": "noderotation.io/v1alpha1",
         "kind": "RotationPolicy",
         "metadata": {"name": "nightly"},
-        "spec": {"nodePoolSelector": {}, "maintenanceWindows": [window], **spec},
+        "spec": surge_only({"nodePoolSelector": {}, "maintenanceWindows": [window], **spec}),
     }
 
 

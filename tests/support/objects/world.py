@@ -13,6 +13,7 @@ from typing import Any
 from hooks import names
 from tests.support.api.live import CLAIM, NODE, POD, POOL
 from tests.support.checkout import FIXTURES
+from tests.support.seed_settings import surge_only
 
 Json = dict[str, Any]
 
@@ -189,6 +190,7 @@ def policy(name: str = "api", *, labels: dict[str, str] | None = None, **spec: A
             made["spec"].pop(key, None)
         else:
             made["spec"][key] = value
+    made["spec"] = surge_only(made["spec"])
     return made
 
 

@@ -7,6 +7,7 @@ node right after the other.
 from datetime import datetime, timedelta
 
 from tests.support.scenarios.stage import Object
+from tests.support.seed_settings import surge_only
 
 DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 ALWAYS_OPEN: Object = {"timezone": "UTC", "days": list(DAYS), "start": "00:00", "end": "24:00"}
@@ -23,13 +24,15 @@ def policy(pool: str, *, name: str = "", surge: Object | None = None, **spec: ob
         "apiVersion": "noderotation.io/v1alpha1",
         "kind": "RotationPolicy",
         "metadata": {"name": name or pool},
-        "spec": {
-            "nodePoolSelector": {"matchLabels": {"pool": pool}},
-            "maintenanceWindows": [ALWAYS_OPEN],
-            "surge": SURGE | (surge or {}),
-            "safety": SAFETY,
-            **spec,
-        },
+        "spec": surge_only(
+            {
+                "nodePoolSelector": {"matchLabels": {"pool": pool}},
+                "maintenanceWindows": [ALWAYS_OPEN],
+                "surge": SURGE | (surge or {}),
+                "safety": SAFETY,
+                **spec,
+            }
+        ),
     }
 
 

@@ -62,7 +62,7 @@ def plan_verification(
     )
     unproven = proven is None or proven > obs.now
     # After a workload has not recovered, nodes are drained one at a time until a rotation succeeds.
-    canary = policy.safety.enforce and (unproven or obs.pool.is_under_suspicion)
+    canary = unproven or obs.pool.is_under_suspicion
     started = claim.started_at if successor is not None else None
     pods = ready_pods_to_move(reader.pods_on(claim.node_name))
     timeout = policy.safety.recovery_timeout

@@ -129,7 +129,7 @@ def _workload_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     obs = candidate.situation.obs
     safety = candidate.situation.policy.safety
     since = closed_since(candidate.node)
-    if not safety.enforce or (since is not None and obs.now - since < MIN_CLOSED_TIME):
+    if since is not None and obs.now - since < MIN_CLOSED_TIME:
         return ""
     soon = add_clamped(obs.now, jobs.close_before)
     # Between two windows, the health of a workload says little about the next window.

@@ -38,10 +38,8 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
         raise
     except ReadError as error:
         unknown = health_unknown(f"the workloads on Node {candidate.claim.node_name}", error)
-    # Recreate waits for unscheduled Pods whether or not the policy enforces the other safety checks.
-    enforced = replace(policy, safety=replace(policy.safety, enforce=True))
     last_chance = candidate.is_on_last_chance((unknown,))
-    hazard = blocking_hazard((unknown,), enforced, candidate.claim, now, last_chance=last_chance)
+    hazard = blocking_hazard((unknown,), policy, candidate.claim, now, last_chance=last_chance)
     blocker = None if hazard is None else polled(hazard.reason, now + POLL_DELAY, hazard.detail)
     allowed = forcible_from((unknown,), policy.safety)
     return blocker and replace(blocker, forcible_from=allowed)

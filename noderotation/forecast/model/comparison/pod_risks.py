@@ -427,7 +427,7 @@ def is_let_finish(policy: Policy | None, move: PodMove, now: datetime) -> bool:
     if policy is None or move.drain.life.rotation is None or cannot_start(replica.pod, now):
         return False
     is_protected = replica.lasting_blocker or replica.exhausted_budget
-    if policy.safety.enforce and (is_protected or protection_period(replica.pod)):
+    if is_protected or protection_period(replica.pod):
         return True
     is_forced = move.drain.life.rotation.last_chance
     return bool(policy.jobs and is_awaited(policy.jobs, replica.pod, now) and not is_forced)

@@ -34,9 +34,7 @@ def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reaso
             policy.jobs or Jobs(), fleet.pods_on(claim.node_name), obs.now
         ):
             near = fleet.with_pdbs_for_node(claim.node_name)
-            found = (
-                find_hazards(near, policy.safety, claim, obs.now) if policy.safety.enforce else []
-            )
+            found = find_hazards(near, policy.safety, claim, obs.now)
             # A protected Job is not drained even on the last chance.
             protected = any(hazard.reason is Reason.JOB_PROTECTED for hazard in found)
             waits[claim.node_name] = Reason.JOB_PROTECTED if protected else Reason.JOB_RUNNING

@@ -179,7 +179,7 @@ class HazardPredictor:
     def record_expiry(self, node: SimulatedNode, now: datetime, ready_at: datetime) -> None:
         """Record that an expired node's workloads lack Pods until its replacement is Ready."""
         self._degraded = [each for each in self._degraded if each[1] > now]
-        if self._policy.safety.enforce and node.load.moved:
+        if node.load.moved:
             self._degraded.append((node.load.workloads, ready_at))
 
     def at(self, node: SimulatedNode, now: datetime) -> list[Hazard]:

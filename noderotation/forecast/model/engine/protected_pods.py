@@ -53,7 +53,7 @@ def protected_pods_of(fleet: Fleet, candidate: Candidate) -> ProtectedPods:
         helped,
         released=released,
         held={key: why for key, why in held.items() if key in released},
-        hazards=tuple(each for each in hazards if safety.enforce and each.hazard.pod in released),
+        hazards=tuple(each for each in hazards if each.hazard.pod in released),
     )
 
 

@@ -140,8 +140,6 @@ class NodeLoad:
     """The zone and rough size of the successor. See :mod:`hooks.rotation.successor.size_class`."""
     hazards: tuple[ExpectedHazard, ...] = ()
     """The reasons to skip the node for the sake of its Pods."""
-    unheeded: tuple[ExpectedHazard, ...] = ()
-    """The hazards for which ``workloadChecks: Warn`` skips no node. They can block the drain all the same."""
     blocked: frozenset[str] = frozenset()
     """Those of the ``workloads`` that have a Pod whose eviction is refused."""
     jobs_end: datetime | None = None
@@ -180,15 +178,13 @@ class NodeLoad:
     def after_move(self) -> NodeLoad:
         """Return the load of the node that takes over the Pods, without Jobs and temporary hazards."""
         movable = self.movable and self.movable.after_move
-        has_hazards = self.hazards or self.unheeded
-        is_lasting = self.jobs_end is None and self.missing_failover is None and not has_hazards
+        is_lasting = self.jobs_end is None and self.missing_failover is None and not self.hazards
         if is_lasting and movable is self.movable and not self.missed_window:
             return self
         return replace(
             self,
             jobs_end=None,
             hazards=tuple(each for each in self.hazards if each.moves_with_pod),
-            unheeded=(),
             movable=movable,
             missing_failover=None,
             missed_window="",
@@ -204,7 +200,7 @@ class NodeLoad:
         return any(
             each.hazard.reason.traits.harm is Harm.REFUSED
             and (each.until is None or at < each.until)
-            for each in (*self.hazards, *self.unheeded)
+            for each in self.hazards
         )
 
     def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:

@@ -24,7 +24,7 @@ from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import ListTooLongError
 from hooks.rotation.model.records import Revision, VerificationPhase, VerificationRecord, Workload
 from hooks.rotation.policy.last_chance import Queued, last_chances
-from hooks.rotation.state.records import blocks_lane, recovery_deadline
+from hooks.rotation.state.records import recovery_deadline
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 
@@ -118,7 +118,7 @@ def pending_verifications(
     now = obs.now
     for lane in obs.pool.lanes:
         record = lane.verifying
-        if record is None or not blocks_lane(record, policy):
+        if record is None or not record.pending:
             continue
         awaited = tuple(e for e in record.workloads if _is_awaited(fleet, record, safety, e, now))
         timeout = recovery_deadline(record, safety, awaited)
@@ -174,7 +174,7 @@ class CanaryPredictor:
     def is_canary(self, node: SimulatedNode, now: datetime) -> bool:
         """Return whether a rotation of ``node`` that starts at ``now`` must run alone."""
         unproven = self._has_failed or self.is_untested(now)
-        return unproven and bool(node.load.moved) and self._policy.safety.enforce
+        return unproven and bool(node.load.moved)
 
     def is_untested(self, now: datetime) -> bool:
         """Return whether workloads have yet to prove the revision of the NodePool's new nodes."""
