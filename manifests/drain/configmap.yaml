@@ -21,4 +21,4 @@ data:
   enabledAnnotation: ""
   # If true, a drain also keeps one Pod of a Deployment with several replicas, until another Pod is available
   # on a node that is not being drained.
-  protectLastReplica: "false"
+  protectLastReplica: "true"

@@ -1,6 +1,4 @@
-# This base contains all of the graceful drain except the webhook's certificate. Do not apply this base
-# directly. Apply `manifests` first, and then overlays/drain-cert-manager or overlays/drain-own-certificates
-# (docs/guides/install-options.md#kustomize). Do not set `namespace:` here, because one Role must stay in the namespace `default`.
+# The graceful drain, except for its webhook's certificate. Apply it as a part of `manifests`, which sets its image.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -10,7 +8,6 @@ resources:
   - service.yaml
   - poddisruptionbudget.yaml
   - networkpolicy.yaml
+  - flowschema.yaml
   - decoratorcontroller.yaml
   - webhook.yaml
-components:
-  - ../images

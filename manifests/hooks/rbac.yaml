@@ -26,7 +26,7 @@ rules:
   # The hook server gets a NodePool during its startup check, and to confirm that a rotation is still active
   # before acting on it. The hook server lists NodePools for the cleanup at startup, and to see which
   # workloads the rotations of other NodePools are moving. Metacontroller writes the NodePool
-  # annotations. The permission to patch the disruption budgets is in overlays/manage-budgets.
+  # annotations. The permission to patch the disruption budgets is in ../permissions.
   - apiGroups: [karpenter.sh]
     resources: [nodepools]
     verbs: [get, list]
@@ -48,7 +48,7 @@ rules:
   # Pods of a namespace to evaluate zone constraints between Pods. It also lists pending Pods before it
   # deletes a node that has no successor node, and placeholder Pods at startup. The rule is cluster-wide,
   # because RBAC cannot restrict a list to a field selector. With the strategy MoveFirst, the hook server gets
-  # each Pod immediately before evicting it. The permission to evict is in overlays/move-first.
+  # each Pod immediately before evicting it. The permission to evict is in ../permissions.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list]

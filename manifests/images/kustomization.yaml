@@ -1,4 +1,4 @@
-# Set all images in this file. Both `manifests` and the graceful drain overlays use this component.
+# Set all images in this file.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 configurations:

@@ -17,10 +17,10 @@ from noderotation.doctor.installation import Installation
 from noderotation.doctor.required_permissions import Permission
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 
-MOVE_FIRST_PARTS: Final = ("moveFirst.enabled=true", "manifests/overlays/move-first")
+MOVE_FIRST_PARTS: Final = ("moveFirst.enabled=true", "manifests/permissions/move-first.yaml")
 """The chart value and the folder of manifests that allow the hook server to evict Pods."""
-_BUDGETS_PARTS: Final = ("manageBudgets.enabled=true", "manifests/overlays/manage-budgets")
-DETACH_PARTS: Final = ("detachPods.enabled=true", "manifests/overlays/detach-pods")
+_BUDGETS_PARTS: Final = ("manageBudgets.enabled=true", "manifests/permissions/manage-budgets.yaml")
+DETACH_PARTS: Final = ("detachPods.enabled=true", "manifests/permissions/detach-pods.yaml")
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 
 
@@ -33,13 +33,13 @@ def check_hook_server(installation: Installation, *, moves: bool = False) -> Out
     policies = _valid_policies(installation)
     if moves or any(policy.move_first for policy in policies):
         needed += required.HOOK_SERVER_FOR_MOVES
-        files += " and manifests/overlays/move-first"
+        files += " and manifests/permissions/move-first.yaml"
     if any(policy.manage_budgets for policy in policies):
         needed += required.HOOK_SERVER_FOR_BUDGETS
-        files += " and manifests/overlays/manage-budgets"
+        files += " and manifests/permissions/manage-budgets.yaml"
     if any(policy.safety.detaches for policy in policies):
         needed += required.HOOK_SERVER_FOR_DETACH
-        files += " and manifests/overlays/detach-pods"
+        files += " and manifests/permissions/detach-pods.yaml"
     return _review(installation, installation.require_hook_server().user, needed, files)
 
 

@@ -9,11 +9,9 @@ from hooks import names
 from noderotation.forecast.ownership import HELM, RELEASE_NAMESPACE, manager_of, metadata_map
 
 HOOK_SERVER: Final = "noderotation-hooks"
+ALL_MANIFESTS: Final = "manifests"
 _CHART: Final = "build/chart"
-INSTALL_COMMAND: Final = (
-    f"helm install noderotation {_CHART} --namespace kube-system --wait"
-    ' --set image.repository="$IMAGE",recommended=true,metacontroller.install=true'
-)
+INSTALL_COMMAND: Final = f"helm install noderotation {_CHART} --namespace kube-system --wait"
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,12 +38,20 @@ class Release:
         return shlex.join(words)
 
     def advice(self, values: str, manifests: str) -> str:
-        """Return a sentence on how to set chart values, or to apply the equivalent folder of manifests."""
+        """Return a sentence on how to set chart values, or to apply the equivalent manifests."""
         if command := self.upgrade_command(values):
             return f"Run `{command}`."
         if self.manager:
             return f"Set {values} in the chart's values, or let {self.manager} apply {manifests}."
-        return f"Run `kubectl apply -k {manifests}`."
+        return apply_advice(manifests)
+
+
+def apply_advice(manifests: str) -> str:
+    """Return a sentence on how to apply a file or a folder of manifests without Helm."""
+    if manifests == ALL_MANIFESTS:
+        # Applied directly, the folder would replace the user's image by the default.
+        return f"Apply your overlay of `{manifests}` without the patch that removes this part."
+    return f"Run `kubectl apply {'-f' if manifests.endswith('.yaml') else '-k'} {manifests}`."
 
 
 def release_of(hook_server: Mapping[str, Any]) -> Release:

@@ -4,7 +4,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-  - https://github.com/metacontroller/metacontroller//manifests/production?ref=v4.17.2
+  - https://github.com/metacontroller/metacontroller//manifests/production?ref=v4.22.12
   - ../../manifests/overlays/metacontroller-rights
   - priorityclass.yaml
 patches:

@@ -1,16 +1,18 @@
 {{/*
 files/ contains symbolic links to the kustomize manifests, so that each object is defined only once. This template
-appends the objects in .path to .found.objects. .path is a YAML file or a directory with a kustomization.
+appends the objects in .path to .found.objects. .path is a YAML file or a directory with a kustomization. The
+template skips the paths in the list .declined.
 */}}
 {{- define "noderotation.read" }}
-  {{- if hasSuffix ".yaml" .path }}
+  {{- if has .path (.declined | default list) }}
+  {{- else if hasSuffix ".yaml" .path }}
     {{- range splitList "\n---\n" (include "noderotation.file" .) }}
       {{- $_ := set $.found "objects" (append $.found.objects (fromYaml (print . "\n"))) }}
     {{- end }}
   {{- else }}
     {{- $kustomization := include "noderotation.file" (dict "files" .files "path" (print .path "/kustomization.yaml")) | fromYaml }}
     {{- range $kustomization.resources }}
-      {{- include "noderotation.read" (dict "files" $.files "found" $.found "path" (clean (print $.path "/" .))) }}
+      {{- include "noderotation.read" (dict "files" $.files "found" $.found "path" (clean (print $.path "/" .)) "declined" $.declined) }}
     {{- end }}
     {{- range $kustomization.configMapGenerator }}
       {{- $data := dict }}

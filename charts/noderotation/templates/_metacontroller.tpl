@@ -12,8 +12,12 @@ where it runs. If the chart was asked to install Metacontroller but has found on
 
 {{- define "noderotation.findMetacontroller" }}
   {{- $values := .Values.metacontroller }}
-  {{- $answer := dict "own" ($values.install | default false) "namespace" $values.namespace }}
-  {{- if $values.install }}
+  {{- $answer := dict "own" (not (empty $values.install)) "namespace" $values.namespace }}
+  {{- $isAuto := eq (toString $values.install) "auto" }}
+  {{- if and $isAuto (not (include "noderotation.isConnected" .)) (.Capabilities.APIVersions.Has "metacontroller.k8s.io/v1alpha1") }}
+    {{- /* Argo CD passes only the served APIs. Guessing would overwrite the user's Metacontroller, or prune ours. */}}
+    {{- fail "The cluster has Metacontroller's CRDs, and the chart cannot see who runs Metacontroller. Set metacontroller.install=false if you run it yourself, and metacontroller.install=true if this release does." }}
+  {{- else if $values.install }}
     {{- $runsOwn := false }}
     {{- $other := dict }}
     {{- range $kind := list "Deployment" "StatefulSet" }}
@@ -35,7 +39,14 @@ where it runs. If the chart was asked to install Metacontroller but has found on
     {{- else if not $runsOwn }}
       {{- $crd := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "decoratorcontrollers.metacontroller.k8s.io" }}
       {{- if and $crd (ne (dig "metadata" "labels" "app.kubernetes.io/part-of" "" $crd) "noderotation") }}
-        {{- fail "The cluster has Metacontroller's CRDs, but the chart found no Deployment or StatefulSet that runs Metacontroller. If one runs, set metacontroller.install=false. If none runs, confirm that with: kubectl label crd decoratorcontrollers.metacontroller.k8s.io app.kubernetes.io/part-of=noderotation --overwrite" }}
+        {{- /* A release that has worked with an unrecognized Metacontroller continues to use it. */}}
+        {{- $controller := lookup "metacontroller.k8s.io/v1alpha1" "DecoratorController" "" "node-rotation" }}
+        {{- $annotations := dig "metadata" "annotations" dict $controller }}
+        {{- if and $isAuto (eq (get $annotations "meta.helm.sh/release-name") .Release.Name) (not (hasKey $annotations "helm.sh/hook")) }}
+          {{- $_ := set $answer "own" false }}
+        {{- else }}
+          {{- fail "The cluster has Metacontroller's CRDs, but the chart found no Deployment or StatefulSet that runs Metacontroller. If one runs, set metacontroller.install=false. If none runs, confirm that with: kubectl label crd decoratorcontrollers.metacontroller.k8s.io app.kubernetes.io/part-of=noderotation --overwrite" }}
+        {{- end }}
       {{- end }}
     {{- end }}
   {{- end }}

@@ -1,5 +1,5 @@
 {{- /* These checks reject a configuration that cannot work, before Helm changes anything. */}}
-{{- include "noderotation.applyRecommended" . }}
+{{- include "noderotation.settle" . }}
 {{- $drain := .Values.drain }}
 {{- if and $drain.enabled (eq $drain.certificate "own") (not (contains "BEGIN CERTIFICATE" $drain.caBundle)) }}
   {{- fail "drain.certificate is set to 'own', but drain.caBundle contains no PEM certificate. Pass your CA certificate with --set-file drain.caBundle=ca.crt" }}
@@ -62,20 +62,28 @@
 {{- end }}
 
 {{- /* The remaining checks run only if Helm is connected to a cluster. */}}
-{{- if lookup "v1" "Namespace" "" "default" }}
+{{- if include "noderotation.isConnected" . }}
   {{- $served := .Capabilities.APIVersions }}
   {{- $metacontroller := include "noderotation.metacontroller" . | fromYaml }}
+  {{- $monitoring := include "noderotation.monitoring" . | fromYaml }}
+  {{- /* The image is a default of the chart, so Helm does not keep it for the next upgrade. */}}
+  {{- range (lookup "apps/v1" "Deployment" "node-rotation-system" "noderotation-hooks" | dig "spec" "template" "spec" "containers" list) }}
+    {{- $installed := regexReplaceAll "(:[^:/@]+)?(@.*)?$" .image "" }}
+    {{- if and (eq .name "hooks") (eq $.Values.image.repository "noderotation-hooks") (contains "/" $installed) }}
+      {{- fail (printf "This chart was written without IMAGE, but noderotation runs the image %s. Run `make chart IMAGE=%s`, or add --set image.repository=%s." .image $installed $installed) }}
+    {{- end }}
+  {{- end }}
   {{- if not ($served.Has "karpenter.sh/v1") }}
     {{- fail "The cluster does not serve the API karpenter.sh/v1. Install Karpenter 1.0 or later first." }}
   {{- else if not (or ($served.Has "metacontroller.k8s.io/v1alpha1") $metacontroller.own) }}
     {{- with $metacontroller.existing }}
       {{- fail (printf "%s runs Metacontroller, but Metacontroller's CRDs are missing. Install its CRDs, or delete that workload." .) }}
     {{- end }}
-    {{- fail "Metacontroller is not installed in the cluster. Add --set metacontroller.install=true, or install Metacontroller first." }}
-  {{- else if and $drain.enabled (eq ($drain.certificate | default "cert-manager") "cert-manager") (not ($served.Has "cert-manager.io/v1")) }}
-    {{- fail "The graceful drain needs a certificate, but cert-manager is not installed. Install cert-manager first, or set drain.certificate=generated." }}
-  {{- else if and .Values.monitoring.enabled (not ($served.Has "monitoring.coreos.com/v1")) }}
-    {{- fail "The Prometheus Operator is not installed in the cluster. Install the operator first, or set monitoring.enabled=false." }}
+    {{- fail "Metacontroller is not installed in the cluster. Set metacontroller.install=auto, or install Metacontroller first." }}
+  {{- else if and $drain.enabled (eq $drain.certificate "cert-manager") (not ($served.Has "cert-manager.io/v1")) }}
+    {{- fail "The graceful drain needs a certificate, but cert-manager is not installed. Install cert-manager first, or set drain.certificate=auto." }}
+  {{- else if and $monitoring.enabled (not $monitoring.served) }}
+    {{- fail "The Prometheus Operator is not installed in the cluster. Install the operator first, or set monitoring.enabled=auto." }}
   {{- else if and .Values.policies (not ($served.Has "noderotation.io/v1alpha1")) }}
     {{- fail "Helm cannot create RotationPolicies in the same step as their CRD. Install with --set policies=null first, then run helm upgrade without that flag." }}
   {{- end }}

@@ -32,7 +32,7 @@ spec:
 {{- if (include "noderotation.metacontroller" . | fromYaml).own }}
   {{- range $kind, $scope := dict "CompositeController" "Cluster" "DecoratorController" "Cluster" "ControllerRevision" "Namespaced" }}
     {{- $crd := include "noderotation.metacontrollerCRD" (dict "kind" $kind "scope" $scope) | fromYaml }}
-    {{- if lookup "v1" "Namespace" "" "default" }}
+    {{- if include "noderotation.isConnected" $ }}
       {{- /* A hook is not part of the release, so no upgrade, rollback or uninstall changes the CRD. */}}
       {{- $_ := set $crd.metadata.annotations "helm.sh/hook" "pre-install,pre-upgrade" }}
     {{- end }}

@@ -97,7 +97,7 @@ objects:
                 capabilities: {drop: [ALL]}
 {{- end }}
 
-{{- include "noderotation.applyRecommended" . }}
+{{- include "noderotation.settle" . }}
 {{- if (include "noderotation.metacontroller" . | fromYaml).own }}
   {{- $values := .Values.metacontroller }}
   {{- $found := include "noderotation.metacontrollerObjects" . | fromYaml }}

@@ -1,44 +1,35 @@
-{{- include "noderotation.applyRecommended" . }}
+{{- include "noderotation.settle" . }}
 {{- $values := .Values }}
 {{- $metacontroller := include "noderotation.metacontroller" . | fromYaml }}
 {{- /* Argo CD renders the chart without a cluster. It needs no hooks, because it applies CRDs first. */}}
-{{- $controllersAreHooks := and $metacontroller.own (lookup "v1" "Namespace" "" "default") }}
+{{- $controllersAreHooks := and $metacontroller.own (include "noderotation.isConnected" .) }}
 {{- $hostPorts := and $values.drain.enabled $values.drain.hostNetwork $values.drain.hostPorts }}
-{{- $certificate := $values.drain.certificate | default "cert-manager" }}
+{{- $certificate := $values.drain.certificate }}
 {{- $caBundle := $values.drain.caBundle | default "" | b64enc }}
+{{- $monitoring := include "noderotation.monitoring" . | fromYaml }}
 {{- $found := dict "objects" list }}
+{{- if $monitoring.prometheus }}
+  {{- $found = include "noderotation.discoveryObjects" $monitoring | fromYaml }}
+{{- end }}
 {{- $paths := list "manifests" }}
-{{- if $values.drain.enabled }}
-  {{- $paths = append $paths (eq $certificate "cert-manager" | ternary "manifests/overlays/drain-cert-manager" "manifests/overlays/drain-own-certificates") }}
+{{- $declined := list }}
+{{- range $part, $file := dict "moveFirst" "move-first" "manageBudgets" "manage-budgets" "detachPods" "detach-pods" }}
+  {{- if not (get $values $part).enabled }}
+    {{- $declined = append $declined (printf "manifests/permissions/%s.yaml" $file) }}
+  {{- end }}
+{{- end }}
+{{- if not $values.drain.enabled }}
+  {{- $declined = concat $declined (list "manifests/drain" "manifests/certificate") }}
+{{- else if ne $certificate "cert-manager" }}
+  {{- $declined = append $declined "manifests/certificate" }}
   {{- if eq $certificate "generated" }}
     {{- $secret := include "noderotation.certificateSecret" . | fromYaml }}
     {{- $caBundle = get $secret.data "ca.crt" }}
-    {{- $_ := set $found "objects" (list $secret) }}
-  {{- end }}
-  {{- if $values.drain.flowSchema }}
-    {{- $paths = append $paths "manifests/overlays/drain-flowschema" }}
+    {{- $_ := set $found "objects" (append $found.objects $secret) }}
   {{- end }}
 {{- end }}
-{{- $movesFirst := dig "enabled" false ($values.moveFirst | default dict) }}
-{{- range $values.policies }}
-  {{- $movesFirst = or $movesFirst (eq (toString .strategy) "MoveFirst") }}
-{{- end }}
-{{- if $movesFirst }}
-  {{- $paths = append $paths "manifests/overlays/move-first" }}
-{{- end }}
-{{- $managesBudgets := dig "enabled" false ($values.manageBudgets | default dict) }}
-{{- range $values.policies }}
-  {{- $managesBudgets = or $managesBudgets (eq (toString .manageBudgets) "true") }}
-{{- end }}
-{{- if $managesBudgets }}
-  {{- $paths = append $paths "manifests/overlays/manage-budgets" }}
-{{- end }}
-{{- $detachesPods := dig "enabled" false ($values.detachPods | default dict) }}
-{{- range $values.policies }}
-  {{- $detachesPods = or $detachesPods (eq (toString (dig "detachPods" false (.safety | default dict))) "true") }}
-{{- end }}
-{{- if $detachesPods }}
-  {{- $paths = append $paths "manifests/overlays/detach-pods" }}
+{{- if not $values.drain.flowSchema }}
+  {{- $declined = append $declined "manifests/drain/flowschema.yaml" }}
 {{- end }}
 {{- $prometheus := $values.prometheus | default dict }}
 {{- if $prometheus.url }}
@@ -48,11 +39,11 @@
 {{- if $notifications.enabled }}
   {{- $paths = append $paths "manifests/overlays/notifications" }}
 {{- end }}
-{{- if $values.monitoring.enabled }}
+{{- if $monitoring.enabled }}
   {{- $paths = append $paths "manifests/overlays/monitoring" }}
 {{- end }}
 {{- range $paths }}
-  {{- include "noderotation.read" (dict "files" $.Files "found" $found "path" .) }}
+  {{- include "noderotation.read" (dict "files" $.Files "found" $found "path" . "declined" $declined) }}
 {{- end }}
 
 {{- range $found.objects }}
@@ -155,7 +146,7 @@
 
   {{- else if eq $it "NetworkPolicy/noderotation-metrics" }}
     {{- $peer := first (first .spec.ingress).from }}
-    {{- $_ := set $peer.namespaceSelector.matchLabels "kubernetes.io/metadata.name" $values.monitoring.prometheus.namespace }}
+    {{- $_ := set $peer.namespaceSelector.matchLabels "kubernetes.io/metadata.name" $monitoring.namespace }}
     {{- $_ = set $peer.podSelector.matchLabels "app.kubernetes.io/name" $values.monitoring.prometheus.name }}
     {{- if $hostPorts }}
       {{- $rule := first .spec.ingress }}
@@ -174,7 +165,14 @@
     {{- end }}
 
   {{- else if has .kind (list "ServiceMonitor" "PrometheusRule") }}
-    {{- $_ := merge .metadata.labels ($values.monitoring.labels | default dict) }}
+    {{- $place := dig "places" .kind dict $monitoring }}
+    {{- $_ := mergeOverwrite .metadata.labels ($place.labels | default $values.monitoring.labels | default dict) }}
+    {{- if and $place (ne $place.namespace .metadata.namespace) }}
+      {{- if eq .kind "ServiceMonitor" }}
+        {{- $_ = set .spec "namespaceSelector" (dict "matchNames" (list .metadata.namespace)) }}
+      {{- end }}
+      {{- $_ = set .metadata "namespace" $place.namespace }}
+    {{- end }}
     {{- range .spec.groups }}
       {{- range .rules }}
         {{- if and $values.monitoring.runbookUrl (hasKey . "alert") }}

@@ -13,7 +13,7 @@ ANY_POD: Final = "*"
 """Stands in the place of a Deployment if the hook server may patch no Pod at all."""
 MISSING_PERMISSION: Final = (
     "noderotation may not patch Pods (set detachPods.enabled=true in the Helm release, or apply"
-    " manifests/overlays/detach-pods)"
+    " manifests/permissions/detach-pods.yaml)"
 )
 _MAX_LINES: Final = 20
 _MAX_QUOTE_LENGTH: Final = 300

@@ -82,8 +82,8 @@ def describe_refusals(refusals: MoveRefusals, namespace: str) -> str:
     if refusals.eviction:
         return (
             "noderotation may not evict Pods, which the strategy MoveFirst needs. Apply"
-            " manifests/overlays/move-first, or set moveFirst.enabled=true in the Helm release, to install"
-            f" the ClusterRole {names.EVICTION_ROLE}"
+            " manifests/permissions/move-first.yaml, or set moveFirst.enabled=true in the Helm release,"
+            f" to install the ClusterRole {names.EVICTION_ROLE}"
             f"{QUOTE_BEGINS}{refusals.eviction[:_MAX_QUOTE_LENGTH]}"
         )
     if refusals.taint:

@@ -275,7 +275,9 @@ def test_move_first_needs_the_permission_to_evict_and_the_taint(
     assert "no-taint says no" in taint["refusal"]
     assert "no-eviction says no" in denied["refusal"]
     assert 'cannot create resource "pods/eviction"' in missing["move-eviction"]["refusal"]
-    assert "kubectl apply -k manifests/overlays/move-first" in missing["move-eviction"]["fix"]
+    assert (
+        "kubectl apply -f manifests/permissions/move-first.yaml" in missing["move-eviction"]["fix"]
+    )
     assert missing["hook-server-permissions"]["message"].endswith(": create pods/eviction.")
 
 

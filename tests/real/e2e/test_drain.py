@@ -20,7 +20,7 @@ from tests.support.real.e2e.api import GROUPS, Object
 from tests.support.real.e2e.audit import HOOKS, asked, excesses, granted, idle
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.catalogue import SCENES, WITHOUT, Play, name_of
-from tests.support.real.e2e.drain.flowschema import FLOW_SCHEMA, dispatched
+from tests.support.real.e2e.drain.flowschema import dispatched
 from tests.support.real.e2e.drain.scene import (
     ADMITTED,
     DENIED,
@@ -97,10 +97,8 @@ def drain(plane: ControlPlane, installation: Installation) -> Iterator[GracefulD
     """The graceful drain, installed; no server runs yet."""
     installed = GracefulDrain(plane, installation, OPT_OUT)
     installed.install()
-    plane.api.kubectl("apply", f"--kustomize={FLOW_SCHEMA}")
     yield installed
     installed.remove()
-    plane.api.kubectl("delete", f"--kustomize={FLOW_SCHEMA}")
 
 
 @pytest.fixture(scope="module")

@@ -30,7 +30,6 @@ from tests.support.real.e2e.installation import NAMESPACE, Installation, command
 from tests.support.real.e2e.processes import Child, answers, free_ports
 from tests.support.real.e2e.programs import programs, source
 from tests.support.repository.manifest_files import (
-    DRAIN_OVERLAYS,
     EVICTION,
     container,
     environment,
@@ -102,6 +101,12 @@ def shell(plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> Shel
     deployment = folder / "manifests" / "drain" / "deployment.yaml"
     # Their Pods would only wait for nodes.
     deployment.write_text(deployment.read_text().replace("  replicas: 2\n", "  replicas: 0\n"))
+    # The other parts are installed already, and point to the servers of these tests.
+    whole = folder / "manifests" / "kustomization.yaml"
+    parts = yaml.safe_load(whole.read_text()) | {"resources": ["drain", "certificate"]}
+    whole.write_text(yaml.safe_dump(parts))
+    (folder / "ours").mkdir()
+    (folder / "ours" / "kustomization.yaml").write_text("resources: [../manifests]\n")
     (folder / "bin").mkdir()
     (folder / "bin" / "kubectl").symlink_to(programs(lambda _: None)["kubectl"])
     (folder / "bin" / "noderotation").symlink_to(command()[0])
@@ -117,21 +122,19 @@ def cert_manager(plane: ControlPlane, installation: Installation) -> None:
     for kind in CRDS:
         plane.api.apply(folder / f"cert-manager.io_{kind}.yaml")
     # Other tests may have installed it in another way.
-    plane.api.kubectl("delete", "--ignore-not-found", f"--kustomize={DRAIN_OVERLAYS[0]}")
+    plane.api.kubectl("delete", "--ignore-not-found", f"--kustomize={ROOT / 'manifests/drain'}")
 
 
 @pytest.mark.usefixtures("cert_manager")
-@pytest.mark.parametrize("overlay", DRAIN_OVERLAYS, ids=lambda path: path.name)
-def test_an_overlay_is_admitted_as_it_is_shipped_without_a_warning(
-    plane: ControlPlane, overlay: Path
-) -> None:
+def test_the_manifests_are_admitted_without_a_warning(plane: ControlPlane) -> None:
     plane.api.kubectl(
         "apply",
         "--server-side",
         "--dry-run=server",
         "--validate=strict",
         "--warnings-as-errors",
-        f"--kustomize={overlay}",
+        "--force-conflicts",
+        f"--kustomize={ROOT / 'manifests'}",
     )
 
 
@@ -139,9 +142,8 @@ def test_an_overlay_is_admitted_as_it_is_shipped_without_a_warning(
 def made(shell: Shell, cert_manager: None) -> Iterator[list[Object]]:
     """What the overlay with cert-manager brings, installed and afterwards removed."""
     assert cert_manager is None
-    (apply,) = commands("With cert-manager")
-    shell.quietly(apply)
-    yield rendered(shell, "drain-cert-manager")
+    shell.quietly("kubectl apply -k manifests")
+    yield rendered(shell, "manifests")
     remove(shell)
 
 
@@ -160,13 +162,13 @@ def own(shell: Shell, authority: Path, cert_manager: None) -> Iterator[list[Obje
     assert (authority.exists(), cert_manager) == (True, None)
     _, secret, apply, patch, _ = commands("With certificates of your own")
     shell.quietly(f"{secret}\n{apply}\n{patch}")
-    yield rendered(shell, "drain-own-certificates")
+    yield rendered(shell, "ours")
     remove(shell)
 
 
 def rendered(shell: Shell, overlay: str) -> list[Object]:
     """The objects of an overlay."""
-    text = shell.quietly(f"kubectl kustomize manifests/overlays/{overlay}")
+    text = shell.quietly(f"kubectl kustomize {overlay}")
     return list(yaml.safe_load_all(text))
 
 
@@ -187,14 +189,13 @@ def webhook(plane: ControlPlane) -> dict[str, Any]:
 
 
 def test_the_docs_have_all_of_these_commands() -> None:
-    assert len(commands("With cert-manager")) == 1
     assert len(commands("With certificates of your own")) == 5
     assert len(commands("Does the graceful drain work?")) == 1
     assert len(commands("Removing the graceful drain")) == 2
 
 
 def test_one_command_installs_it_with_cert_manager(shell: Shell, made: list[Object]) -> None:
-    assert shell.quietly("kubectl diff -k manifests/overlays/drain-cert-manager") == ""
+    assert shell.quietly("kubectl diff -k manifests") == ""
     assert {one["kind"] for one in made} >= {"Issuer", "Certificate"}
 
 
@@ -256,7 +257,7 @@ class TestWithCertificatesOfOnesOwn:
         before = webhook(plane)["clientConfig"]["caBundle"]
         shell.quietly(apply)
         assert webhook(plane)["clientConfig"]["caBundle"] == before
-        assert shell.quietly("kubectl diff -k manifests/overlays/drain-own-certificates") == ""
+        assert shell.quietly("kubectl diff -k ours") == ""
         shell.quietly(patch)
         assert webhook(plane)["clientConfig"]["caBundle"] == before
 

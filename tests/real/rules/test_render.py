@@ -11,7 +11,16 @@ import yaml
 
 from hooks import names
 from tests.support.checkout import ROOT
-from tests.support.repository.manifest_files import DRAIN_OVERLAYS, MANIFESTS
+from tests.support.real.shipped.shell import blocks
+from tests.support.repository.manifest_files import (
+    ALL,
+    EVICTION,
+    HOOKS,
+    MANAGE_BUDGETS,
+    MANIFESTS,
+    MOVE_FIRST,
+    identity,
+)
 from tests.support.repository.pages import PAGES, section
 
 LOOPBACK = "http://127.0.0.1:18080"
@@ -33,8 +42,9 @@ def objects(rendered: str) -> list[dict[str, Any]]:
     return list(yaml.safe_load_all(rendered))
 
 
-def hook_deployment(rendered: str) -> dict[str, Any]:
-    (only,) = [thing for thing in objects(rendered) if thing["kind"] == "Deployment"]
+def hook_deployment(rendered: str, name: str = HOOKS) -> dict[str, Any]:
+    wanted = "Deployment", names.NAMESPACE, name
+    (only,) = [thing for thing in objects(rendered) if identity(thing) == wanted]
     (container,) = only["spec"]["template"]["spec"]["containers"]
     return dict(container)
 
@@ -54,10 +64,11 @@ def checkout(tmp_path: Path) -> Path:
 def test_all_objects_come_in_an_order_that_can_be_applied() -> None:
     kinds = [thing["kind"] for thing in objects(render(ROOT / "manifests"))]
     assert kinds[:2] == ["Namespace", "CustomResourceDefinition"]
-    assert len(kinds) == 20
+    assert len(kinds) == 46
     # Metacontroller calls as soon as it sees its object.
     assert kinds.index("Deployment") < kinds.index("CompositeController")
     assert kinds.index("Deployment") < kinds.index("DecoratorController")
+    assert kinds[-1] == "ValidatingWebhookConfiguration"
 
 
 def test_every_url_is_a_route_of_the_hook_server() -> None:
@@ -69,6 +80,7 @@ def test_every_url_is_a_route_of_the_hook_server() -> None:
             names.SYNC_NODEPOOL,
             names.CUSTOMIZE_ROTATIONPOLICY,
             names.SYNC_ROTATIONPOLICY,
+            names.SYNC_DEPLOYMENT,
         )
     )
 
@@ -96,9 +108,8 @@ def test_images_reach_the_hook_server_and_the_placeholder(checkout: Path) -> Non
         "NODEROTATION_PLACEHOLDER_IMAGE": f"mirror.example/pause@{digest}"
     }
     # The webhook runs the same image, and nobody has to name it a second time.
-    for overlay in DRAIN_OVERLAYS:
-        drain = hook_deployment(render(checkout / overlay.relative_to(ROOT)))
-        assert drain["image"] == "mirror.example/hooks:1.2.3"
+    drain = hook_deployment(render(checkout / "manifests"), EVICTION)
+    assert drain["image"] == "mirror.example/hooks:1.2.3"
 
 
 def test_metacontroller_s_part_renders_alone_for_uninstalling() -> None:
@@ -111,7 +122,9 @@ def test_the_overlay_of_the_tests_differs_in_the_urls_alone() -> None:
     overlaid = render(ROOT / "tests/support/real/e2e/overlay")
     # The harness puts its port in place of this number, so nothing else may hold it.
     assert overlaid.count("18080") == 4
-    assert objects(overlaid.replace(LOOPBACK, SERVICE)) == objects(shipped)
+    required = {identity(one) for one in ALL}
+    expected = [one for one in objects(shipped) if identity(one) in required]
+    assert objects(overlaid.replace(LOOPBACK, SERVICE)) == expected
 
 
 def overlays_of_the_docs() -> list[str]:
@@ -121,7 +134,7 @@ def overlays_of_the_docs() -> list[str]:
 
 
 def test_the_docs_show_overlays() -> None:
-    assert len(overlays_of_the_docs()) == 4
+    assert len(overlays_of_the_docs()) == 5
 
 
 @pytest.mark.parametrize("overlay", overlays_of_the_docs())
@@ -131,47 +144,48 @@ def test_an_overlay_of_the_docs_renders(checkout: Path, overlay: str) -> None:
     given = yaml.safe_load(overlay)["resources"]
     shipped = [one for path in given for one in objects(render(checkout / "ours" / path))]
     changed = objects(render(checkout / "ours"))
-    assert len(changed) == len(shipped)
-    assert not all(one in shipped for one in changed)
+    # An overlay adds nothing, and removes objects only if it says so.
+    assert {identity(one) for one in changed} <= {identity(one) for one in shipped}
+    removes = "$patch: delete" in overlay or "drain-own-certificates" in overlay
+    assert (len(changed) < len(shipped)) is removes
+    assert changed != shipped
 
 
-@pytest.mark.parametrize("overlay", DRAIN_OVERLAYS, ids=lambda path: path.name)
-def test_a_drain_overlay_renders_in_an_order_that_can_be_applied(overlay: Path) -> None:
-    kinds = [thing["kind"] for thing in objects(render(overlay))]
-    assert len(kinds) == (18 if overlay.name == "drain-cert-manager" else 14)
-    # Whoever calls comes after what is called.
-    assert kinds.index("Deployment") < kinds.index("DecoratorController")
-    assert kinds[-1] == "ValidatingWebhookConfiguration"
+def by_kind_and_name(folder: Path) -> dict[tuple[str, str], dict[str, Any]]:
+    return {(one["kind"], one["metadata"]["name"]): one for one in objects(render(folder))}
 
 
-def test_the_overlays_differ_in_the_certificate_alone() -> None:
-    made, own = (
-        {(one["kind"], one["metadata"]["name"]): one for one in objects(render(overlay))}
-        for overlay in DRAIN_OVERLAYS
+def test_own_certificates_differ_in_the_certificate_alone(checkout: Path) -> None:
+    (checkout / "ours").mkdir()
+    (checkout / "ours" / "kustomization.yaml").write_text(
+        "{resources: [../manifests], components: [../manifests/overlays/drain-own-certificates]}"
     )
+    made, own = by_kind_and_name(MANIFESTS), by_kind_and_name(checkout / "ours")
     webhook = "ValidatingWebhookConfiguration", names.WEBHOOK_CONFIGURATION
     injected = made[webhook]["metadata"]["annotations"].pop("cert-manager.io/inject-ca-from")
     assert injected == f"{names.NAMESPACE}/{names.EVICTION_SERVER}"
-    assert {kind for kind, _ in made.keys() - own.keys()} == {"Issuer", "Certificate"}
-    assert {key: made[key] for key in own} == own
+    assert own == {key: one for key, one in made.items() if key[0] not in {"Issuer", "Certificate"}}
 
 
-@pytest.mark.parametrize("overlay", DRAIN_OVERLAYS, ids=lambda path: path.name)
-def test_a_drain_overlay_goes_together_with_the_rest_in_one_of_your_own(
-    checkout: Path, overlay: Path
+def test_the_overlay_of_the_docs_declines_a_permission_and_the_graceful_drain(
+    checkout: Path,
 ) -> None:
-    beside = [MANIFESTS, overlay, MANIFESTS / "overlays" / "monitoring"]
+    (overlay,) = blocks("docs/guides/install-options.md", "yaml", "Declining a part")
+    (checkout / "ours").mkdir()
+    (checkout / "ours" / "kustomization.yaml").write_text(overlay)
+    kept = {identity(one) for one in objects(render(checkout / "ours"))}
+    assert kept == {identity(one) for one in (*ALL, *MOVE_FIRST, *MANAGE_BUDGETS)}
+
+
+def test_the_alerts_and_an_image_go_together_with_the_rest(checkout: Path) -> None:
+    beside = [MANIFESTS, MANIFESTS / "overlays" / "monitoring"]
     (checkout / "ours").mkdir()
     given = {
         "resources": [f"../{folder.relative_to(ROOT)}" for folder in beside],
         "images": [{"name": "noderotation-hooks", "newName": "mirror.example/hooks"}],
     }
     (checkout / "ours" / "kustomization.yaml").write_text(yaml.safe_dump(given))
-    whole = objects(render(checkout / "ours"))
-    assert len(whole) == sum(len(objects(render(folder))) for folder in beside)
-    images = [
-        one["spec"]["template"]["spec"]["containers"][0]["image"]
-        for one in whole
-        if one["kind"] == "Deployment"
-    ]
-    assert images == [f"mirror.example/hooks:{VERSION}"] * 2
+    whole = render(checkout / "ours")
+    assert len(objects(whole)) == sum(len(objects(render(folder))) for folder in beside)
+    for server in (HOOKS, EVICTION):
+        assert hook_deployment(whole, server)["image"] == f"mirror.example/hooks:{VERSION}"

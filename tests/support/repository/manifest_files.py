@@ -11,7 +11,6 @@ from tests.support.checkout import ROOT
 
 MANIFESTS = ROOT / "manifests"
 OVERLAYS = MANIFESTS / "overlays"
-DRAIN_OVERLAYS = (OVERLAYS / "drain-cert-manager", OVERLAYS / "drain-own-certificates")
 SYSTEM = "node-rotation-system"
 HOOKS = "noderotation-hooks"
 EVICTION = "noderotation-eviction"
@@ -37,11 +36,17 @@ def identity(thing: dict[str, Any]) -> Identity:
     return thing["kind"], thing["metadata"].get("namespace"), thing["metadata"]["name"]
 
 
-ALL = list(objects_of(MANIFESTS))
+def _permission(name: str) -> list[dict[str, Any]]:
+    return list(yaml.safe_load_all((MANIFESTS / "permissions" / f"{name}.yaml").read_text()))
+
+
+ROTATION_PARTS = (ROOT / "crds", MANIFESTS / "hooks", MANIFESTS / "metacontroller")
+ALL = [thing for part in ROTATION_PARTS for thing in objects_of(part)]
+"""All objects that a user cannot decline."""
 DRAIN = list(objects_of(MANIFESTS / "drain"))
-MOVE_FIRST = list(objects_of(OVERLAYS / "move-first"))
-MANAGE_BUDGETS = list(objects_of(OVERLAYS / "manage-budgets"))
-DETACH_PODS = list(objects_of(OVERLAYS / "detach-pods"))
+MOVE_FIRST = _permission("move-first")
+MANAGE_BUDGETS = _permission("manage-budgets")
+DETACH_PODS = _permission("detach-pods")
 BY_IDENTITY = {identity(thing): thing for thing in (*ALL, *DRAIN)}
 
 

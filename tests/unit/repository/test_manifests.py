@@ -145,7 +145,7 @@ def test_each_role_is_bound_to_the_hook_server_alone() -> None:
     } == {(None, "ClusterRole", HOOKS), (SYSTEM, "Role", HOOKS), ("default", "Role", EVENTS)}
 
 
-def test_the_overlay_for_move_first_only_lets_the_hook_server_evict_pods() -> None:
+def test_the_role_for_move_first_only_lets_the_hook_server_evict_pods() -> None:
     role, binding = MOVE_FIRST
     assert rights([role]) == {("cluster", names.EVICTION_ROLE, "", "pods/eviction"): ["create"]}
     assert (binding["kind"], binding["roleRef"]["name"]) == (
@@ -155,7 +155,7 @@ def test_the_overlay_for_move_first_only_lets_the_hook_server_evict_pods() -> No
     assert binding["subjects"] == [{"kind": "ServiceAccount", "name": HOOKS, "namespace": SYSTEM}]
 
 
-def test_the_overlay_for_budgets_only_lets_the_hook_server_patch_nodepools() -> None:
+def test_the_role_for_budgets_only_lets_the_hook_server_patch_nodepools() -> None:
     role, binding = MANAGE_BUDGETS
     name = role["metadata"]["name"]
     assert rights([role]) == {("cluster", name, "karpenter.sh", "nodepools"): ["patch"]}
@@ -256,7 +256,7 @@ def test_every_custom_resource_definition_is_brought_along() -> None:
 def test_no_kustomization_sets_a_namespace_for_all() -> None:
     # It would move the Events role out of `default`, where alone the API server takes these Events.
     folders = [path.parent for path in MANIFESTS.rglob("kustomization.yaml")]
-    assert len(folders) == 17
+    assert len(folders) == 13
     assert not [folder for folder in folders if "namespace" in kustomization(folder)]
 
 

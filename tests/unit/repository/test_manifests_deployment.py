@@ -93,10 +93,10 @@ def test_both_take_from_one_place_what_they_must_agree_on(
     }
 
 
-def test_the_last_replica_is_opt_in_and_an_older_config_map_may_lack_the_key() -> None:
+def test_the_last_replica_is_protected_and_an_older_config_map_may_lack_the_key() -> None:
     key = {"name": "noderotation-drain", "key": "protectLastReplica", "optional": True}
     assert environment(EVICTION)[PROTECT] == {"configMapKeyRef": key}
-    assert not settings(EVICTION).protect_last_replica
+    assert settings(EVICTION).protect_last_replica
 
 
 def test_what_they_agree_on_is_the_default_of_serve() -> None:

@@ -1,21 +1,22 @@
 """The graceful drain's manifests against names, routes and the table of rights; needs only Python."""
 
 import ast
-from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-import pytest
 import yaml
 
 from hooks import names
 from tests.support.checkout import ROOT
 from tests.support.repository.manifest_files import (
+    ALL,
+    DETACH_PODS,
     DRAIN,
-    DRAIN_OVERLAYS,
     EVICTION,
     HOOKS,
+    MANAGE_BUDGETS,
     MANIFESTS,
+    MOVE_FIRST,
     SYSTEM,
     deployment,
     identity,
@@ -28,7 +29,7 @@ from tests.support.repository.manifest_files import (
 
 HOOKS_DRAIN = "noderotation-hooks-drain"
 TLS = "noderotation-eviction-tls"
-CERT_MANAGER, OWN = DRAIN_OVERLAYS
+CERTIFICATE = MANIFESTS / "certificate"
 
 OBJECTS = {
     ("ConfigMap", SYSTEM, "noderotation-drain"),
@@ -43,6 +44,8 @@ OBJECTS = {
     ("Service", SYSTEM, EVICTION),
     ("PodDisruptionBudget", SYSTEM, EVICTION),
     ("NetworkPolicy", SYSTEM, EVICTION),
+    ("PriorityLevelConfiguration", None, EVICTION),
+    ("FlowSchema", None, EVICTION),
     ("DecoratorController", None, names.DRAIN_CONTROLLER),
     ("ValidatingWebhookConfiguration", None, names.WEBHOOK_CONFIGURATION),
 }
@@ -79,7 +82,7 @@ def webhook() -> dict[str, Any]:
 
 def certificates() -> dict[str, dict[str, Any]]:
     """Name of each Issuer and Certificate of the overlay, with its kind -> its spec."""
-    given = yaml.safe_load_all((CERT_MANAGER / "certificates.yaml").read_text())
+    given = yaml.safe_load_all((CERTIFICATE / "certificates.yaml").read_text())
     return {f"{one['kind']} {one['metadata']['name']}": one["spec"] for one in given}
 
 
@@ -216,20 +219,15 @@ def test_the_network_lets_the_api_server_in_from_anywhere_on_the_webhook_s_port_
     assert spec["policyTypes"] == ["Ingress", "Egress"]
 
 
-@pytest.mark.parametrize("overlay", DRAIN_OVERLAYS, ids=lambda path: path.name)
-def test_an_overlay_stands_beside_the_rest_and_brings_all_of_the_drain(overlay: Path) -> None:
-    given = {identity(thing) for thing in objects_of(overlay)}
-    assert given >= OBJECTS
-    assert not given & {identity(thing) for thing in objects_of(MANIFESTS)}
-    # kustomize lets no root name the one that contains it.
-    assert "../.." not in kustomization(overlay)["resources"]
-    files = {path.name for path in overlay.iterdir()} - {"kustomization.yaml"}
-    assert files <= set(kustomization(overlay)["resources"])
+def test_the_manifests_bring_the_drain_its_certificate_and_the_three_permissions() -> None:
+    parts = (*ALL, *DRAIN, *objects_of(CERTIFICATE), *MOVE_FIRST, *MANAGE_BUDGETS, *DETACH_PODS)
+    assert sorted(map(str, map(identity, objects_of(MANIFESTS)))) == sorted(
+        map(str, map(identity, parts))
+    )
 
 
-def test_one_overlay_brings_no_certificate_and_the_other_makes_it() -> None:
-    assert {identity(thing) for thing in objects_of(OWN)} == OBJECTS
-    assert {identity(thing) for thing in objects_of(CERT_MANAGER)} - OBJECTS == {
+def test_cert_manager_makes_a_ca_and_the_webhooks_certificate() -> None:
+    assert {identity(thing) for thing in objects_of(CERTIFICATE)} == {
         (kind, SYSTEM, name)
         for kind, name in (
             ("Issuer", "noderotation-eviction-selfsigned"),
@@ -251,7 +249,7 @@ def test_the_certificate_is_for_the_name_that_the_api_server_calls() -> None:
     assert "server auth" in given["usages"]
 
 
-def test_each_certificate_is_signed_by_an_issuer_of_the_overlay() -> None:
+def test_each_certificate_is_signed_by_an_issuer_of_the_manifests() -> None:
     given = certificates()
     authority = given["Certificate noderotation-eviction-ca"]
     assert authority["isCA"]
@@ -276,7 +274,7 @@ def test_aks_is_told_not_to_change_the_namespace_selector() -> None:
 
 
 def test_cert_manager_is_told_whose_authority_the_webhook_trusts() -> None:
-    (patch,) = kustomization(CERT_MANAGER)["patches"]
+    (patch,) = kustomization(MANIFESTS)["patches"]
     assert patch["target"] == {
         "kind": "ValidatingWebhookConfiguration",
         "name": names.WEBHOOK_CONFIGURATION,

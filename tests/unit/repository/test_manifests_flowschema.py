@@ -1,19 +1,17 @@
-"""The optional FlowSchema against the rights of the webhook."""
+"""The FlowSchema against the rights of the webhook."""
 
 from itertools import product
 
 from tests.support.repository.manifest_files import (
     DRAIN,
     EVICTION,
-    MANIFESTS,
     SYSTEM,
-    objects_of,
     rights,
 )
 
 
 def test_every_read_and_patch_of_the_webhook_gets_its_own_level() -> None:
-    level, flow = objects_of(MANIFESTS / "overlays" / "drain-flowschema")
+    level, flow = (one for one in DRAIN if one["apiVersion"].startswith("flowcontrol."))
     assert flow["spec"]["priorityLevelConfiguration"]["name"] == level["metadata"]["name"]
     (rule,) = flow["spec"]["rules"]
     (subject,), (calls,) = rule["subjects"], rule["resourceRules"]

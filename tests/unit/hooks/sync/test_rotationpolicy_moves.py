@@ -84,7 +84,10 @@ def test_what_a_return_does_not_record_is_left_out() -> None:
 @pytest.mark.parametrize(
     ("refusals", "advice"),
     [
-        (MoveRefusals(eviction="forbidden " * 99), "Apply manifests/overlays/move-first, or set"),
+        (
+            MoveRefusals(eviction="forbidden " * 99),
+            "Apply manifests/permissions/move-first.yaml, or set",
+        ),
         (MoveRefusals(taint="forbidden " * 99), "Change the admission policy"),
     ],
 )

@@ -1,10 +1,7 @@
-"""The optional FlowSchema, and how many calls the API server has served by it."""
+"""Counts the calls that the API server has served by the eviction webhook's FlowSchema."""
 
 from hooks import names
 from tests.support.real.e2e.api import Api
-from tests.support.real.e2e.drain.server import OVERLAY
-
-FLOW_SCHEMA = OVERLAY.with_name("drain-flowschema")
 
 
 def dispatched(api: Api) -> float:

@@ -21,7 +21,7 @@ from tests.support.real.e2e.drain.balancer import balancing
 from tests.support.real.e2e.installation import NAMESPACE, Installation, command, python_path
 from tests.support.real.e2e.processes import Child, answers, free_ports
 
-OVERLAY: Final = ROOT / "manifests" / "overlays" / "drain-own-certificates"
+OVERLAY: Final = ROOT / "manifests" / "drain"
 HOOKS_IN_THE_CLUSTER: Final = "http://noderotation-hooks.node-rotation-system.svc:8080"
 NO_SETTINGS: Mapping[str, str] = MappingProxyType({})
 _STARTS: Final = count(1)

@@ -1,10 +1,14 @@
-# The manifests as a user applies them, except that Metacontroller finds the hook server on loopback,
-# where the tests run it. The harness renders this and puts its own port in place of 18080 (nothing
+# The manifests without the parts that a user can decline, which the tests add. Metacontroller finds the hook server on
+# loopback, where the tests run it. The harness renders this and puts its own port in place of 18080 (nothing
 # else holds that number; tests/real/rules checks it).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-  - ../../../../../manifests
+  - ../../../../../crds
+  - ../../../../../manifests/hooks
+  - ../../../../../manifests/metacontroller
+components:
+  - ../../../../../manifests/images
 patches:
   - target:
       group: metacontroller.k8s.io
