@@ -1,5 +1,4 @@
-# The recommended NodePool for policy.yaml. Its nodes expire four weeks after the policy's maxAge, and
-# Karpenter limits each drain to one hour.
+# A NodePool for policy.yaml. Its nodes expire after 30 days, and Karpenter limits each drain to one hour.
 apiVersion: karpenter.sh/v1
 kind: NodePool
 metadata:
@@ -7,12 +6,9 @@ metadata:
   labels:
     workload: api
 spec:
-  disruption:
-    consolidateAfter: 0s
-    # This manifest lists no budgets, so that noderotation can keep them.
   template:
     spec:
-      expireAfter: 1014h
+      expireAfter: 720h
       terminationGracePeriod: 1h
       nodeClassRef:
         group: karpenter.k8s.aws

@@ -1,6 +1,6 @@
-# A fictional cluster with the recommended set-up on Monday, 2 November 2026, with only the fields that
-# `noderotation plan` reads. "till" has a single replica, and both replicas of "cart" share a node. "orders" is
-# a StatefulSet with one Pod, which is down whenever it moves. For a cluster with problems, see ../trouble.
+# A fictional cluster on Monday, 2 November 2026, with only the fields that `noderotation plan` reads. "till" has
+# a single replica, and both replicas of "cart" share a node. "orders" is a StatefulSet with one Pod, which is down
+# whenever it moves. For a cluster with problems, see ../trouble.
 apiVersion: v1
 kind: List
 items:
@@ -10,14 +10,14 @@ items:
     spec:
       template:
         spec:
-          expireAfter: 678h
+          expireAfter: 672h
           terminationGracePeriod: 1h
           nodeClassRef: {group: karpenter.k8s.aws, kind: EC2NodeClass, name: default}
           requirements: [{key: karpenter.sh/capacity-type, operator: In, values: [on-demand]}]
   - apiVersion: karpenter.sh/v1
     kind: NodeClaim
     metadata: {name: shop-x7k2p, creationTimestamp: "2026-10-13T08:00:00Z", labels: {karpenter.sh/nodepool: shop}}
-    spec: {expireAfter: 678h, terminationGracePeriod: 1h}
+    spec: {expireAfter: 672h, terminationGracePeriod: 1h}
     status: {nodeName: ip-10-0-1-17, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Node
@@ -26,7 +26,7 @@ items:
   - apiVersion: karpenter.sh/v1
     kind: NodeClaim
     metadata: {name: shop-9fq4d, creationTimestamp: "2026-10-14T05:00:00Z", labels: {karpenter.sh/nodepool: shop}}
-    spec: {expireAfter: 678h, terminationGracePeriod: 1h}
+    spec: {expireAfter: 672h, terminationGracePeriod: 1h}
     status: {nodeName: ip-10-0-2-30, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Node
@@ -35,7 +35,7 @@ items:
   - apiVersion: karpenter.sh/v1
     kind: NodeClaim
     metadata: {name: shop-m2v8c, creationTimestamp: "2026-10-15T07:00:00Z", labels: {karpenter.sh/nodepool: shop}}
-    spec: {expireAfter: 678h, terminationGracePeriod: 1h}
+    spec: {expireAfter: 672h, terminationGracePeriod: 1h}
     status: {nodeName: ip-10-0-3-43, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Node
@@ -44,7 +44,7 @@ items:
   - apiVersion: karpenter.sh/v1
     kind: NodeClaim
     metadata: {name: shop-t5hzn, creationTimestamp: "2026-10-15T07:03:00Z", labels: {karpenter.sh/nodepool: shop}}
-    spec: {expireAfter: 678h, terminationGracePeriod: 1h}
+    spec: {expireAfter: 672h, terminationGracePeriod: 1h}
     status: {nodeName: ip-10-0-1-56, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Node
@@ -53,7 +53,7 @@ items:
   - apiVersion: karpenter.sh/v1
     kind: NodeClaim
     metadata: {name: shop-b6rjw, creationTimestamp: "2026-10-16T09:00:00Z", labels: {karpenter.sh/nodepool: shop}}
-    spec: {expireAfter: 678h, terminationGracePeriod: 1h}
+    spec: {expireAfter: 672h, terminationGracePeriod: 1h}
     status: {nodeName: ip-10-0-2-69, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Node
@@ -62,7 +62,7 @@ items:
   - apiVersion: karpenter.sh/v1
     kind: NodeClaim
     metadata: {name: shop-q8lsg, creationTimestamp: "2026-10-18T12:00:00Z", labels: {karpenter.sh/nodepool: shop}}
-    spec: {expireAfter: 678h, terminationGracePeriod: 1h}
+    spec: {expireAfter: 672h, terminationGracePeriod: 1h}
     status: {nodeName: ip-10-0-3-82, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Node
@@ -71,7 +71,7 @@ items:
   - apiVersion: karpenter.sh/v1
     kind: NodeClaim
     metadata: {name: shop-4kd7n, creationTimestamp: "2026-10-19T06:00:00Z", labels: {karpenter.sh/nodepool: shop}}
-    spec: {expireAfter: 678h, terminationGracePeriod: 1h}
+    spec: {expireAfter: 672h, terminationGracePeriod: 1h}
     status: {nodeName: ip-10-0-1-95, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Node

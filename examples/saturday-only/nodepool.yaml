@@ -1,4 +1,4 @@
-# This NodePool is the same as the one in ../nodepool.yaml.
+# The NodePool for policy.yaml. Its nodes expire after 14 days.
 apiVersion: karpenter.sh/v1
 kind: NodePool
 metadata:

@@ -1,4 +1,4 @@
-# This policy cannot work, on purpose. It has one window a week and the default ageThreshold, auto. That
+# This policy cannot work, on purpose. It has one window a week and the ageThreshold auto. That
 # reserves two weeks plus the time for a rotation, which is more than a node's lifetime of 14 days.
 # `noderotation check` reports the problem and suggests what to change.
 apiVersion: noderotation.io/v1alpha1
@@ -9,7 +9,7 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: api
-  minRotationChances: 2
+  ageThreshold: auto
   maintenanceWindows:
     - timezone: Asia/Tokyo
       days: [Sat]

@@ -1,5 +1,5 @@
 # Edit these policies, then run `noderotation plan examples/trouble` to see how the plan changes.
-# The policy "shop" has the recommended settings, except maxAge. The policy "search" is too weak for its NodePool.
+# The policy "shop" has the defaults. The windows of the policy "search" are too short for its NodePool.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:
@@ -8,18 +8,6 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: shop
-  strategy: MoveFirst
-  ageThreshold: calendar
-  rotateAhead: true
-  rotateDrifted: true
-  manageBudgets: true
-  drift: {soak: 20h, deadline: 120h, repairOutsideWindows: true}
-  safety: {detachPods: true}
-  surge:
-    parallelism: "10%"
-    maxUnavailable: "10%"
-    matchNodeRequirements:
-      required: [kubernetes.io/arch]
   maintenanceWindows:
     - timezone: Europe/Berlin
       days: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]
@@ -34,7 +22,6 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: search
-  ageThreshold: calendar
   maintenanceWindows:
     - timezone: America/New_York
       days: [Tue, Thu, Sat]

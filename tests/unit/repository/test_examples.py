@@ -1,4 +1,4 @@
-"""The examples that a new user meets first have the recommended set-up."""
+"""The examples that a new user meets first write only a selector and windows, and need nothing else."""
 
 import json
 import os
@@ -11,7 +11,6 @@ from click.testing import CliRunner
 
 from noderotation.commands.main import group
 from tests.support.checkout import ROOT
-from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 
 FLEET = ROOT / "examples" / "fleet"
 each_example = pytest.mark.parametrize("folder", [FLEET.parent, FLEET], ids=["examples", "fleet"])
@@ -27,10 +26,6 @@ def spec_of(kind: str, folder: Path) -> Any:
     return spec
 
 
-def hours(duration: str) -> int:
-    return int(duration.removesuffix("h"))
-
-
 def printed(*words: str) -> str:
     """Return the output of a command that must succeed."""
     done = CliRunner().invoke(group, [*words, "--at=2026-11-02T16:00:00Z"])
@@ -38,19 +33,10 @@ def printed(*words: str) -> str:
     return done.stdout
 
 
-@pytest.mark.parametrize(
-    ("folder", "weeks"), [(FLEET.parent, 4), (FLEET, 1)], ids=["examples", "fleet-with-hard-limit"]
-)
-def test_the_policy_and_its_nodepool_have_the_recommended_settings(
-    folder: Path, weeks: int
-) -> None:
-    policy = spec_of("RotationPolicy", folder)
-    pool = spec_of("NodePool", folder)
-    assert settings_of(policy) == RECOMMENDED_SPEC
-    assert "budgets" not in pool.get("disruption", {})
-    assert (
-        hours(pool["template"]["spec"]["expireAfter"]) - hours(policy["maxAge"]) == weeks * 7 * 24
-    )
+@each_example
+def test_the_policy_has_only_a_selector_and_windows(folder: Path) -> None:
+    assert list(spec_of("RotationPolicy", folder)) == ["nodePoolSelector", "maintenanceWindows"]
+    assert "budgets" not in spec_of("NodePool", folder).get("disruption", {})
 
 
 @each_example
