@@ -83,7 +83,7 @@ DRAIN_KEYS: Final = (
 )
 """The annotations of the graceful drain that are removed from Deployments on uninstall.
 
-The ``rollout-timeout`` annotation stays, because the user sets it. The ``restartedAt`` annotation
+``rollout-timeout`` and ``allow-overlap`` stay, because the user sets them. The ``restartedAt`` annotation
 in the Pod template also stays, because removing it would start a rollout, unless the old Pod still runs.
 """
 

@@ -31,6 +31,7 @@ ADVICE: Final = {
     Obstacle.UNAVAILABLE: "Set the field to 0",
 }
 """The fix to suggest for each Deployment field that can prevent a zero-downtime rollout."""
+_CONSENT: Final = f'the Deployment\'s annotation {names.DRAIN_ALLOW_OVERLAP} to "true"'
 _SECOND: Final = timedelta(seconds=1)
 
 
@@ -198,13 +199,29 @@ def interrupted(facts: Facts) -> Consequences:
 
 
 def volume_not_shared(facts: Facts) -> Consequences:
-    """Return Consequences with a warning and an Event: a replacement Pod could not mount the Pod's volume."""
+    """Return Consequences with a warning and an Event: a replacement cannot or must not share a volume."""
+    deployment = facts.deployment
+    if not facts.single_node_claim:
+        note = describe_exclusive_volume(deployment, facts.exclusive_volume)
+        # As in `no_successor_first`, the sync hook reports the same for a request that it cancels.
+        key = facts.tracking.stamp if facts.is_tracked else facts.pod.uid
+        return warn_with_event(facts, names.DRAIN_IMPOSSIBLE, key, note)
+    consent = f", and set {_CONSENT} if two Pods may write to it" if facts.exclusive_volume else ""
     note = (
-        f"Deployment {facts.deployment.key} will have downtime when its last Pod is evicted. A"
+        f"Deployment {deployment.key} will have downtime when its last Pod is evicted. A"
         " replacement Pod cannot start first, because only one node can mount PersistentVolumeClaim"
-        f" {facts.single_node_claim}. To avoid downtime, use a ReadWriteMany volume."
+        f" {facts.single_node_claim}. To avoid downtime, use a ReadWriteMany volume{consent}."
     )
     return warn_with_event(facts, names.DRAIN_IMPOSSIBLE, facts.pod.uid, note)
+
+
+def describe_exclusive_volume(deployment: Deployment, volume: str) -> str:
+    """Return a message that explains why no second Pod starts beside the only writer of a volume."""
+    return (
+        f"Deployment {deployment.key} will have downtime when its only Pod is evicted. A replacement Pod"
+        f" does not start first, because both Pods could write to the volume {volume}. If that is safe,"
+        f" set {_CONSENT}. If the Pod only reads, mount the volume with readOnly: true."
+    )
 
 
 def warn_with_event(facts: Facts, reason: str, key: str, note: str) -> Consequences:

@@ -102,6 +102,16 @@ class Facts:
         return next((name for name in self._shared_claims if self.case.claims.get(name)), "")
 
     @property
+    def exclusive_volume(self) -> str:
+        """A volume to which a replacement must not write while the Pod runs, or ""."""
+        # A second Pod that exists already is awaited. An eviction would only make the old ReplicaSet start
+        # a third one beside it.
+        if self.is_tracked and rollout.expects_second_pod(self.deployment):
+            return ""
+        of_pod = "" if self.is_being_replaced else self.pod.shared_volume
+        return rollout.exclusive_volume(self.deployment, of_pod)
+
+    @property
     def _shared_claims(self) -> tuple[str, ...]:
         """The PersistentVolumeClaims that both the Pod and its replacement use."""
         claims = self.pod.claims

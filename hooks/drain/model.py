@@ -123,6 +123,8 @@ class Pod:
     ready_since: datetime = LONG_AGO
     claims: tuple[str, ...] = ()
     """The Pod's PersistentVolumeClaims, without those of ephemeral volumes, which no other Pod uses."""
+    shared_volume: str = ""
+    """The name of a volume to which both the Pod and its replacement could write, or empty."""
     started: datetime | None = None
     has_do_not_disrupt: bool = False
 
@@ -200,6 +202,8 @@ class Deployment:
     min_ready: timedelta = timedelta(0)
     claims: tuple[str, ...] = ()
     """The PersistentVolumeClaims that the Pod template names."""
+    shared_volume: str = ""
+    """The name of a volume in the Pod template to which two Pods could write at once, or empty."""
     # status
     observed_generation: int = 0
     total: int = 0

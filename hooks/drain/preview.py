@@ -28,11 +28,15 @@ DEFAULT_TIMEOUT: Final = timedelta(minutes=10)
 
 
 def preview_eviction(
-    deployment: Deployment, terms: DrainContext, is_single_node: Callable[[str], bool]
+    deployment: Deployment,
+    terms: DrainContext,
+    is_single_node: Callable[[str], bool],
+    shared_volume: str = "",
 ) -> Verdict:
     """Return the webhook's decision when a future drain first evicts the Deployment's last Ready Pod.
 
     ``is_single_node`` returns whether only one node can mount the named PersistentVolumeClaim.
+    ``shared_volume`` is that of the running Pod, and may be missing from the template.
     """
     namespace, name, uid = deployment.namespace, deployment.name, deployment.uid
 
@@ -40,7 +44,13 @@ def preview_eviction(
         return (Owner("apps/v1", kind.value, name, uid, controller=True),)
 
     pod = Pod(
-        namespace, name, uid, owned_by(Kind.REPLICA_SET), ready=True, claims=deployment.claims
+        namespace,
+        name,
+        uid,
+        owned_by(Kind.REPLICA_SET),
+        ready=True,
+        claims=deployment.claims,
+        shared_volume=shared_volume,
     )
     case = EvictionCase(
         Review(namespace, name),

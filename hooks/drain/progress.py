@@ -14,12 +14,13 @@ from datetime import timedelta
 from typing import Final
 
 from hooks import names
-from hooks.drain.consequences import describe_obstacle, triggered_event
+from hooks.drain.consequences import describe_exclusive_volume, describe_obstacle, triggered_event
 from hooks.drain.facts import is_opted_out
 from hooks.drain.model import Deployment, DrainContext, Malformed, RemainingPod
 from hooks.drain.nodes import can_schedule_on_draining_node, scheduling_advice
 from hooks.drain.reasons import Outcome, Stage
 from hooks.drain.rollout import (
+    exclusive_volume,
     expects_second_pod,
     find_obstacle,
     is_complete,
@@ -213,12 +214,16 @@ def _time_out(view: View) -> Step:
 def _give_up(view: View) -> Step:
     """Return a Step that cancels the eviction webhook's rollout request, as a rollout would cause downtime.
 
-    The Step includes an Event that names the Deployment field that is responsible.
+    The Step includes an Event that names the Deployment's field or volume that is responsible.
     """
-    note, now = describe_obstacle(view.deployment), view.terms.now
+    deployment, now = view.deployment, view.terms.now
+    if find_obstacle(deployment):
+        note = describe_obstacle(deployment)
+    else:
+        note = describe_exclusive_volume(deployment, exclusive_volume(deployment))
     # The eviction webhook may already have created this Event, so the metrics count this outcome even if
     # the Event exists. A completion or timeout is only counted when its Event is created.
-    event = build_event(view.deployment, names.DRAIN_IMPOSSIBLE, view.tracking.stamp, note, now)
+    event = build_event(deployment, names.DRAIN_IMPOSSIBLE, view.tracking.stamp, note, now)
     return replace(_cancel_with(Outcome.IMPOSSIBLE)(view), announcements=(event,))
 
 
@@ -290,7 +295,10 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(Stage.TIMED_OUT, lambda v: v.tracking.state is State.TIMED_OUT, _time_out),
     Row(
         Stage.NO_SUCCESSOR_FIRST,
-        lambda v: find_obstacle(v.deployment) is not None and not expects_second_pod(v.deployment),
+        lambda v: (
+            bool(find_obstacle(v.deployment) or exclusive_volume(v.deployment))
+            and not expects_second_pod(v.deployment)
+        ),
         _give_up,
     ),
     # The scale-up creates the Pod that the eviction waits for, so no restart is needed.

@@ -9,6 +9,7 @@ import re
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from hooks import names
 from hooks.drain.model import Deployment, IntOrPercent, Strategy
 
 _ROLLING_UPDATE: Final = "RollingUpdate"
@@ -73,6 +74,28 @@ def find_obstacle(deployment: Deployment) -> Obstacle | None:
     # With one replica, a maxUnavailable of at least 1 or of 100% lets the Deployment controller remove
     # the only Pod as soon as the new Pod is created.
     return Obstacle.UNAVAILABLE if limits is None or limits.unavailable else None
+
+
+def exclusive_volume(deployment: Deployment, of_pod: str = "") -> str:
+    """Return the volume because of which no second Pod may start beside a Deployment's only Pod, or "".
+
+    ``of_pod`` is the shared volume of that Pod, which an admission webhook may have added.
+    """
+    # An application with one replica may keep a database such as SQLite there, which a second Pod corrupts.
+    # Its strategy proves nothing, because a rolling update is the default, and may never have run.
+    consent = deployment.annotations.get(names.DRAIN_ALLOW_OVERLAP, "")
+    if deployment.replicas != 1 or consent.strip().lower() == names.TRUE:
+        return ""
+    return deployment.shared_volume or of_pod
+
+
+def why_no_overlap(deployment: Deployment, of_pod: str) -> str:
+    """Return a clause that names the :func:`exclusive_volume` and the annotation that frees it, or ""."""
+    volume = exclusive_volume(deployment, of_pod)
+    return volume and (
+        f"two Pods would write to the volume {volume}, and the Deployment lacks the annotation"
+        f' {names.DRAIN_ALLOW_OVERLAP}: "true"'
+    )
 
 
 def expects_second_pod(deployment: Deployment) -> bool:

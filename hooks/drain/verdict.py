@@ -133,7 +133,7 @@ TABLE: Final[tuple[Row, ...]] = (
         Kind.CLAIM,
         Reason.VOLUME_NOT_SHARED,
         _ALLOW,
-        lambda f: bool(f.single_node_claim),
+        lambda f: bool(f.single_node_claim or f.exclusive_volume),
         consequences.volume_not_shared,
     ),
     Row(

@@ -66,6 +66,7 @@ def parse_pod(value: object) -> Pod:
         node_name=spec.get("nodeName") or "",
         ready_since=since if isinstance(since, datetime) else LONG_AGO,
         claims=_claims(spec),
+        shared_volume=placement.shared_volume(spec),
         started=started if isinstance(started, datetime) else None,
         has_do_not_disrupt=names.DO_NOT_DISRUPT in (meta.get("annotations") or ()),
         tolerations=tuple(
@@ -147,6 +148,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         selector=format_selector(selector) if selector else "",
         min_ready=timedelta(seconds=spec.get("minReadySeconds") or 0),
         claims=_claims(pod_spec),
+        shared_volume=placement.shared_volume(pod_spec),
         observed_generation=status.get("observedGeneration") or 0,
         total=status.get("replicas") or 0,
         updated=status.get("updatedReplicas") or 0,
@@ -175,7 +177,8 @@ def _attracts_itself(spec: EvictedPodSpec, namespace: str, labels: dict[str, str
 
 
 def _claims(spec: EvictedPodSpec) -> tuple[str, ...]:
-    return tuple(volume["claim"] for volume in spec.get("volumes") or () if "claim" in volume)
+    sources = (volume.get("persistentVolumeClaim") for volume in spec.get("volumes") or ())
+    return tuple(source["claimName"] for source in sources if source)
 
 
 def _parse_kept_pod(text: str) -> KeptPod:

@@ -8,7 +8,13 @@ from typing import Annotated, NotRequired, TypedDict
 from pydantic import AliasPath, ConfigDict, Field, StrictBool, StrictInt, with_config
 
 from hooks.protocol.common_fields import ConditionDetail, Name
-from hooks.protocol.core_shapes import PodAffinity, SelectorShape, TolerationShape
+from hooks.protocol.core_shapes import (
+    Mounts,
+    PodAffinity,
+    SelectorShape,
+    TolerationShape,
+    VolumeShape,
+)
 
 
 class OwnerReferenceShape(TypedDict):
@@ -42,18 +48,14 @@ class EvictedPodStatus(TypedDict, total=False):
     conditions: list[ConditionDetail] | None
 
 
-class VolumeShape(TypedDict, total=False):
-    """An entry of a Pod's ``spec.volumes``."""
-
-    claim: Annotated[str, Field(validation_alias=AliasPath("persistentVolumeClaim", "claimName"))]
-
-
 class EvictedPodSpec(TypedDict, total=False):
     """The ``spec`` fields of a Pod that name its Node, its volumes and the taints that it tolerates."""
 
     nodeName: str | None
     tolerations: list[TolerationShape] | None
     volumes: list[VolumeShape] | None
+    containers: list[Mounts] | None
+    initContainers: list[Mounts] | None
     podAffinity: Annotated[
         PodAffinity | None, Field(validation_alias=AliasPath("affinity", "podAffinity"))
     ]

@@ -266,6 +266,7 @@ def pod_from(shape: PodShape) -> Pod:
         tolerations=placement.tolerations(spec),
         host_ports=placement.host_ports(spec),
         volumes=placement.volumes(spec, meta),
+        shared_volume=placement.shared_volume(spec),
         foreign_controller=owner.get("apiVersion") not in _BUILTIN_API_VERSIONS,
         assigned_at_creation=_was_assigned_at_creation(shape),
         restarts=sum(each.get("restartCount") or 0 for each in states),

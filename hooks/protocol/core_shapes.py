@@ -5,9 +5,9 @@ annotation key to the Python field name declared here. For example,
 ``noderotation.io/do-not-disrupt-owned`` becomes ``owned``.
 """
 
-from typing import Annotated, NotRequired, TypedDict
+from typing import Annotated, Final, NotRequired, TypedDict
 
-from pydantic import Field, StrictBool, StrictInt
+from pydantic import AliasChoices, Field, StrictBool, StrictInt
 
 from hooks import names
 from hooks.protocol.common_fields import (
@@ -102,6 +102,14 @@ class MountShape(TypedDict, total=False):
     """An entry of a container's ``volumeMounts``."""
 
     name: str | None
+    readOnly: bool | None
+
+
+class Mounts(TypedDict, total=False):
+    """The volumes that a container uses, as folders or as block devices."""
+
+    volumeMounts: list[MountShape] | None
+    volumeDevices: list[MountShape] | None
 
 
 class ProbeShape(TypedDict, total=False):
@@ -112,7 +120,7 @@ class ProbeShape(TypedDict, total=False):
     failureThreshold: StrictInt | None
 
 
-class ContainerShape(TypedDict, total=False):
+class ContainerShape(Mounts, total=False):
     """A container in a Pod's ``spec``. Only init containers have a ``restartPolicy``."""
 
     resources: ResourcesShape | None
@@ -121,7 +129,6 @@ class ContainerShape(TypedDict, total=False):
     ports: list[PortShape] | None
     image: str | None
     imagePullPolicy: str | None
-    volumeMounts: list[MountShape] | None
     startupProbe: ProbeShape | None
     readinessProbe: ProbeShape | None
 
@@ -236,6 +243,42 @@ class ImageSource(TypedDict, total=False):
     pullPolicy: str | None
 
 
+_SHARED_SOURCES: Final = (
+    "persistentVolumeClaim",
+    "awsElasticBlockStore",
+    "azureDisk",
+    "azureFile",
+    "cephfs",
+    "cinder",
+    "csi",
+    "fc",
+    "flexVolume",
+    "flocker",
+    "gcePersistentDisk",
+    "glusterfs",
+    "hostPath",
+    "iscsi",
+    "nfs",
+    "photonPersistentDisk",
+    "portworxVolume",
+    "quobyte",
+    "rbd",
+    "scaleIO",
+    "storageos",
+    "vsphereVolume",
+)
+"""The volume types whose files can outlive a Pod. New kinds of storage come as CSI drivers.
+
+A ``hostPath`` counts, because it can be a network mount, and a replacement can start on the same node.
+"""
+
+
+class SharedSource(TypedDict, total=False):
+    """The source of a volume whose files another Pod can reach too."""
+
+    readOnly: bool | None
+
+
 class VolumeShape(TypedDict, total=False):
     """An entry of a Pod's ``spec.volumes``."""
 
@@ -243,6 +286,7 @@ class VolumeShape(TypedDict, total=False):
     persistentVolumeClaim: PVCSource | None
     ephemeral: object
     image: ImageSource | None
+    shared: Annotated[SharedSource | None, Field(validation_alias=AliasChoices(*_SHARED_SOURCES))]
 
 
 class Affinity(TypedDict, total=False):

@@ -5,6 +5,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final, Literal
 
+from hooks.protocol.apps_shapes import EvictedPodSpec
 from hooks.protocol.common_fields import parse_requirements
 from hooks.protocol.core_shapes import (
     NodeTerms,
@@ -182,3 +183,27 @@ def volumes(spec: PodSpec, meta: ObjectMeta) -> tuple[Volume, ...]:
         elif shape.get("ephemeral") is not None:
             result.append(Volume(f"{meta['name']}-{shape.get('name')}", ephemeral=True))
     return tuple(result)
+
+
+def shared_volume(spec: PodSpec | EvictedPodSpec) -> str:
+    """Return the name of a volume to which both the Pod and its replacement could write, or "".
+
+    The access modes of a claim do not matter. They protect no file, and two Pods can run on one node.
+    """
+    for volume in spec.get("volumes") or ():
+        source, name = volume.get("shared"), volume.get("name") or "without a name"
+        if source is None or source.get("readOnly"):
+            continue
+        uses = [
+            use
+            for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
+            for use in (
+                *(container.get("volumeMounts") or ()),
+                *(container.get("volumeDevices") or ()),
+            )
+            if use.get("name") == name
+        ]
+        # A volume that no container uses is there for an injected sidecar.
+        if not uses or not all(use.get("readOnly") for use in uses):
+            return name
+    return ""

@@ -204,9 +204,17 @@ class RecordingFleet(Fleet):
         return super().volume(pod, volume)
 
     @override
-    def _protection(self, rules: DrainRules, namespace: str, name: str, *claims: str) -> Protection:
+    def why_no_overlap(self, namespace: str, deployment: str | None, shared_volume: str) -> str:
+        if deployment and shared_volume:
+            self.asked.add(Query("Deployment", namespace, deployment))
+        return super().why_no_overlap(namespace, deployment, shared_volume)
+
+    @override
+    def _protection(
+        self, rules: DrainRules, namespace: str, name: str, shared_volume: str, *claims: str
+    ) -> Protection:
         self.asked.add(Query("Deployment", namespace, name))
-        return super()._protection(rules, namespace, name, *claims)
+        return super()._protection(rules, namespace, name, shared_volume, *claims)
 
     @override
     def _is_single_node(self, namespace: str, claim: str) -> bool | None:

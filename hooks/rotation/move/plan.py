@@ -5,7 +5,6 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks import names
 from hooks.rotation.health.controllers import REVISION_HASH_LABEL, read_workloads
 from hooks.rotation.health.departures import Departure
 from hooks.rotation.health.recovery import startup_allowance
@@ -157,10 +156,8 @@ def _record_of(
 def _stake_of(reader: Reader, workload: Workload, pod: Pod) -> Stake:
     if workload.ready > 1:
         return Stake.ONE_REPLICA
-    may_be_rolled = (
-        workload.kind == "Deployment" and workload.namespace not in names.UNPROTECTED_NAMESPACES
-    )
-    if may_be_rolled and reader.is_rolled(workload.namespace, workload.name):
+    is_deployment = workload.kind == "Deployment"
+    if is_deployment and reader.is_rolled(workload.namespace, workload.name, pod.shared_volume):
         return Stake.ONE_RESTART
     return Stake.OUTAGE if budget_against_a_return(reader, pod) is None else Stake.NO_WAY_BACK
 

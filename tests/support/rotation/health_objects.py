@@ -98,7 +98,10 @@ class _Reader:
     def daemon_sets(self) -> tuple[Pod, ...]:
         return ()
 
-    def is_rolled(self, _namespace: str, _deployment: str) -> bool:
+    def why_no_overlap(self, _namespace: str, _deployment: str | None, _shared_volume: str) -> str:
+        return ""
+
+    def is_rolled(self, _namespace: str, _deployment: str, _shared_volume: str) -> bool:
         return False
 
     def pods_in(self, namespace: str, selector: Selector) -> tuple[Pod, ...]:

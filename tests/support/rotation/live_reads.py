@@ -121,8 +121,11 @@ class Live:
     def volume_limits(self, _node: str) -> None:
         return None
 
-    def is_rolled(self, namespace: str, deployment: str) -> bool:
-        del namespace, deployment
+    def why_no_overlap(self, _namespace: str, _deployment: str | None, _shared_volume: str) -> str:
+        return ""
+
+    def is_rolled(self, namespace: str, deployment: str, shared_volume: str) -> bool:
+        del namespace, deployment, shared_volume
         return False
 
     def is_single_node_claim(self, _namespace: str, _claim: str) -> bool:

@@ -9,7 +9,7 @@ from hooks import names
 from hooks.drain.model import LONG_AGO, Deployment, DrainContext
 from hooks.drain.preview import DEFAULT_TIMEOUT, preview_eviction
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.rollout import Obstacle, find_obstacle
+from hooks.drain.rollout import Obstacle, find_obstacle, why_no_overlap
 from hooks.drain.tracking import timeout_of
 from hooks.rotation.model.selectors import Requirement, Selector, matches
 
@@ -59,10 +59,12 @@ class DrainRules:
         namespace: str,
         deployment: Deployment | None,
         is_single_node: Callable[[str], bool | None],
+        shared_volume: str,
     ) -> Protection:
         """Return the protection of a Deployment. If an object is missing from the input, assume the worst.
 
         ``is_single_node`` returns whether only one node can mount a claim, or None if that is unknown.
+        ``shared_volume`` is that of the running Pod.
         """
         if self.needs_namespaces and namespace not in self.namespace_labels:
             return Protection(why_not="the input lacks the Namespace", lacks="namespaces")
@@ -71,15 +73,23 @@ class DrainRules:
             return Protection(why_not="the webhook is not called for the namespace")
         if deployment is None:
             return Protection(why_not="the input lacks the Deployment", lacks="deploy")
-        verdict = preview_eviction(deployment, self.terms, lambda name: bool(is_single_node(name)))
+        verdict = preview_eviction(
+            deployment, self.terms, lambda name: bool(is_single_node(name)), shared_volume
+        )
         if verdict.answer is Answer.ALLOW or deployment.pinned or deployment.shares_node:
-            return Protection(why_not=self._why_not(deployment, verdict.reason))
+            on_one_node = any(map(is_single_node, deployment.claims))
+            volume = (
+                "only one node can mount the Pod's volume"
+                if on_one_node
+                else why_no_overlap(deployment, shared_volume)
+            )
+            return Protection(why_not=self._why_not(deployment, verdict.reason, volume))
         if None in map(is_single_node, deployment.claims):
             return Protection(why_not="the input lacks a PersistentVolumeClaim", lacks="pvc")
         keeps_last = verdict.reason is Reason.LAST_REPLICA
         return Protection(not keeps_last, keeps_last, timeout_of(deployment, self.terms))
 
-    def _why_not(self, deployment: Deployment, reason: Reason) -> str:
+    def _why_not(self, deployment: Deployment, reason: Reason, about_volume: str) -> str:
         if deployment.pinned or deployment.shares_node:
             return "nodeName or podAffinity ties the new Pod to the same node"
         obstacle = find_obstacle(deployment)
@@ -92,5 +102,5 @@ class DrainRules:
             if deployment.replicas
             else "spec.replicas is 0",
             Reason.NO_SUCCESSOR_FIRST: f"{setting} lets no new Pod start first",
-            Reason.VOLUME_NOT_SHARED: "only one node can mount the Pod's volume",
+            Reason.VOLUME_NOT_SHARED: about_volume,
         }.get(reason, f"the webhook allows the eviction with the reason {reason}")

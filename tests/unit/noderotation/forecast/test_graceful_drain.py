@@ -25,7 +25,8 @@ BASE = (policy(), pool(), node("a", "34h"))
 ONE, WEB = pod("web", "a"), deployment("web")
 TWO = (ONE, pod("web", "b", nodeName="a"), deployment("web", replicas=2))
 MOUNTING = {"spec": {"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}]}}
-STORING = deployment("web", template=MOUNTING)
+STORING = deployment("web", {names.DRAIN_ALLOW_OVERLAP: "true"}, template=MOUNTING)
+WRITING = deployment("web", template=MOUNTING)
 SHARING = (*(pod("web", n, None, nodeName="a", **MOUNTING["spec"]) for n in "ab"), TWO[2])
 BY_LABEL = WEBHOOK | {"webhooks": [{"namespaceSelector": {"matchLabels": {"drain": "on"}}}]}
 GRAFANA = {"apiVersion": "example.com/v1", "kind": "Grafana", "name": "main", "uid": "1"}
@@ -64,6 +65,10 @@ def outcome(*objects: Object, flags: str = "") -> tuple[bool, list[str]]:
         ([WEB, pod("web", "a", tolerations=[{"operator": "Exists"}])], "without an eviction"),
         ([STORING, claim("ReadWriteOnce")], "only one node can mount"),
         ([WEB, pod("web", "a", None, **MOUNTING["spec"]), claim("ReadWriteOncePod")], "can mount"),
+        ([WRITING, claim("ReadWriteOnce")], "only one node can mount"),
+        ([WRITING, claim("ReadWriteMany")], names.DRAIN_ALLOW_OVERLAP),
+        ([WRITING], names.DRAIN_ALLOW_OVERLAP),
+        ([WEB, pod("web", "a", volumes=[{"name": "v", "nfs": {}}])], names.DRAIN_ALLOW_OVERLAP),
         ([STORING], "lacks a PersistentVolumeClaim"),
         ([], "lacks the Deployment"),
         ([WEB | {"metadata": WEB["metadata"] | OWNED}], "Grafana main owns"),
@@ -84,6 +89,7 @@ def test_an_unprotected_single_replica_is_down(objects: list[Object], why: str) 
     [
         [WEB],
         [STORING, claim("ReadWriteMany")],
+        [deployment("web", template={"spec": {"volumes": [{"nfs": {"readOnly": True}}]}})],
         [deployment("web", {"drain": "true"}), settings(enabledAnnotation="drain")],
         [deployment("web", {names.DRAIN_RESTARTED_AT: "2020-01-01T00:00:00Z"})],
         [WEB, BY_LABEL, namespace(drain="on")],
