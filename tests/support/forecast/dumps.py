@@ -31,16 +31,22 @@ def ours(**annotations: str) -> Object:
     return {f"noderotation.io/{key.replace('_', '-')}": text for key, text in annotations.items()}
 
 
-def policy(hours: str = "02:00-03:00", zone: str = "UTC", **spec: object) -> Object:
-    """For all pools. As it stands, three rotations fit into each night."""
+def minimal(hours: str = "02:00-03:00", zone: str = "UTC", **spec: object) -> Object:
+    """For all pools, with the default of each setting that ``spec`` leaves out."""
     start, end = hours.split("-")
     window = {"timezone": zone, "days": DAYS, "start": start, "end": end}
     return {
         "apiVersion": "noderotation.io/v1alpha1",
         "kind": "RotationPolicy",
         "metadata": {"name": "nightly"},
-        "spec": surge_only({"nodePoolSelector": {}, "maintenanceWindows": [window], **spec}),
+        "spec": {"nodePoolSelector": {}, "maintenanceWindows": [window], **spec},
     }
+
+
+def policy(hours: str = "02:00-03:00", zone: str = "UTC", **spec: object) -> Object:
+    """For all pools, with only the features in ``spec``. Without any, three rotations fit into a night."""
+    made = minimal(hours, zone, **spec)
+    return made | {"spec": surge_only(made["spec"])}
 
 
 def pool(
