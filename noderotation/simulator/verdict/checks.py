@@ -32,6 +32,7 @@ from noderotation.simulator.verdict.moves import (
 )
 from noderotation.simulator.verdict.operators import forbidden_stay, operators_marks_kept
 from noderotation.simulator.verdict.order import cooldown_kept, earliest_first
+from noderotation.simulator.verdict.other_pools import own_pool_first
 from noderotation.simulator.verdict.protection import protected_meanwhile
 from noderotation.simulator.verdict.readability import readable
 from noderotation.simulator.verdict.rollouts import one_rollout_each, tracking_ends
@@ -58,6 +59,7 @@ ALWAYS: tuple[Check, ...] = (
     shares_are_kept,
     replacement_first,
     successor_before_the_move,
+    own_pool_first,
     moved_with_care,
     replaced_before_the_delete,
     kept_after_a_return,

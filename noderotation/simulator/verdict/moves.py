@@ -143,7 +143,7 @@ def _is_superseded(world: World, pool: str, claim: str) -> bool:
 
 
 def _has_another_strategy(world: World, pool: str) -> bool:
-    return any(spec.get("strategy") != "MoveFirst" for spec in specs_over(world, pool))
+    return any(spec["strategy"] != "MoveFirst" for spec in specs_over(world, pool))
 
 
 def is_going_back(claim: Object | None) -> bool:

@@ -112,7 +112,7 @@ def _passed_over(
     if taken is None or deadline is None:
         return
     claims = {one: world["NodeClaim"]["", one] for one in fit if one not in held}
-    drift_counts = any(spec.get("rotateDrifted") for spec in specs_over(world, case.pool))
+    drift_counts = any(spec["rotateDrifted"] for spec in specs_over(world, case.pool))
     if drift_counts and has_condition(taken, "Drifted"):
         claims = {one: claim for one, claim in claims.items() if has_condition(claim, "Drifted")}
     ahead = [(at, one) for one in claims if (at := deadline_of(claims[one])) and at < deadline]

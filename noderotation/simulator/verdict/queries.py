@@ -7,6 +7,7 @@ import json
 import re
 from collections.abc import Collection, Iterator, Mapping
 
+from noderotation.simulator.verdict.defaults import as_applied
 from noderotation.simulator.verdict.history import Moment, Object, Objects
 
 POOL_LABEL = "karpenter.sh/nodepool"
@@ -32,6 +33,9 @@ CLOSED = f"{PREFIX}closed"
 MOVE = f"{PREFIX}move"
 RETURNS = f"{PREFIX}returns"
 REPAIR = f"{PREFIX}repair"
+HELD = f"{PREFIX}held"
+_OF_A_HELD_NODE = frozenset({HELD, DO_NOT_DISRUPT_OWNED})
+"""The marks that keep Karpenter away from a Drifted Node, if its NodePool's manifest lists the budgets."""
 _OF_A_CLOSED_NODE = frozenset(
     {CLOSED, f"{PREFIX}closed-at", f"{PREFIX}closed-for", DO_NOT_DISRUPT_OWNED}
 )
@@ -55,6 +59,9 @@ STAYS_ON_THE_POOL = frozenset(
         VERIFICATION_FAILED,
         UNRECOVERED,
         f"{PREFIX}drift-probe",
+        f"{PREFIX}drift-since",
+        f"{PREFIX}no-successor",
+        f"{PREFIX}patches-in-place",
         f"{PREFIX}registered-since",
         f"{PREFIX}ahead-until",
         f"{PREFIX}move-check",
@@ -200,21 +207,38 @@ def missing_placeholder(world: World, pool: str, claim: str, node: str) -> str |
     pods = [pod for pod in placeholders(world, claim) if not is_leaving(pod)]
     if not pods:
         return "there is no placeholder"
-    if pods[0].get("status", {}).get("phase") != "Running":
+    is_running = pods[0].get("status", {}).get("phase") == "Running"
+    if not is_running and not (_lacks_its_image(pods[0]) and _moving_specs(world, pool)):
         return "the placeholder is not Running"
     return _why_unusable(world, pool, _host_of_placeholder(world, claim), node)
 
 
+def _lacks_its_image(pod: Object) -> bool:
+    states = (each.get("state", {}) for each in pod.get("status", {}).get("containerStatuses", ()))
+    reasons = {each.get("waiting", {}).get("reason") for each in states}
+    # The kubelet alternates between the two for as long as the pull fails.
+    return bool(reasons & {"ErrImagePull", "ImagePullBackOff"})
+
+
+def _moving_specs(world: World, pool: str) -> list[Object]:
+    """Return the specs of the policies under which the NodePool's Pods are moved, and so can go back."""
+    own = world["NodePool"].get(("", pool))
+    if own is None:
+        return []
+    specs = (as_applied(policy["spec"], own) for policy in policies_of(world, own))
+    return [spec for spec in specs if spec["strategy"] == "MoveFirst"]
+
+
 def _may_succeed(world: World, pool: str, host: Object) -> bool:
-    """Return whether the Node is in the NodePool, or in one that its policy selects for successors."""
+    """Return whether the Node is in the NodePool, or in one that its policy allows for successors.
+
+    Without ``successorNodePools``, :mod:`.other_pools` checks that the own NodePool could not serve.
+    """
     if label(host, POOL_LABEL) == pool:
         return True
-    own = world["NodePool"].get(("", pool))
     other = world["NodePool"].get(("", label(host, POOL_LABEL) or ""))
-    if own is None or other is None:
-        return False
-    surges = (policy["spec"].get("surge", {}) for policy in policies_of(world, own))
-    return any(selects(e["successorNodePools"], other) for e in surges if "successorNodePools" in e)
+    selectors = (spec["surge"].get("successorNodePools", {}) for spec in _moving_specs(world, pool))
+    return other is not None and any(selects(each, other) for each in selectors)
 
 
 def _why_unusable(world: World, pool: str, host: Object | None, node: str) -> str | None:
@@ -287,7 +311,7 @@ def marks(
 
     The result leaves out the marks that users set, and those of the rotations of the NodeClaims ``others``.
     It also leaves out the marks that close a Node, because a Node is closed before its rotation begins, and
-    those that protect an old node after a return.
+    those that protect a Drifted Node, or an old node after a return.
     """
     marked = world["NodePool"].get(("", pool))
     found = [
@@ -306,6 +330,8 @@ def marks(
             lasting: set[str] = set()
             if label(node, CLOSED):
                 lasting |= _OF_A_CLOSED_NODE
+            if label(node, HELD) and _is_drifted(world, name):
+                lasting |= _OF_A_HELD_NODE
             if (name, whose) in kept:
                 lasting |= _OF_A_KEPT_NODE
             found += [f"{mark} on Node {name}" for mark in _marks_of(node) if mark not in lasting]
@@ -314,6 +340,10 @@ def marks(
         if node.get("spec", {}).get("unschedulable") and not is_leaving(node):
             found.append(f"cordon on Node {name}")
     return [mark for mark in found if mark not in of_operators]
+
+
+def _is_drifted(world: World, node: str) -> bool:
+    return has_condition(world["NodeClaim"].get(("", claim_of(world, node)), {}), "Drifted")
 
 
 def other_remains(world: World, pool: str) -> list[str]:

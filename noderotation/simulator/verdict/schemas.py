@@ -11,8 +11,8 @@ from zoneinfo import ZoneInfo
 from pydantic import AfterValidator, Field, TypeAdapter
 
 from noderotation.simulator.verdict.capacity import parse_amount
-from noderotation.simulator.verdict.times import parse_duration, parse_time
-from noderotation.simulator.verdict.windows import DAYS, parse_clock
+from noderotation.simulator.verdict.times import DAYS, parse_duration, parse_time
+from noderotation.simulator.verdict.windows import parse_clock
 
 
 def _time(text: str) -> str:
@@ -246,10 +246,18 @@ class _Surge(TypedDict, total=False):
     cooldownAfter: Annotated[str, AfterValidator(_duration)]
 
 
+class _Drift(TypedDict, total=False):
+    soak: Annotated[str, AfterValidator(_duration)]
+    deadline: Annotated[str, AfterValidator(_duration)]
+
+
 class _PolicySpec(TypedDict, total=False):
     nodePoolSelector: _Selector
     maintenanceWindows: list[_Window]
     surge: _Surge
+    drift: _Drift
+    safety: dict[str, object]
+    prePull: dict[str, object]
     jobs: dict[str, object]
 
 

@@ -10,7 +10,7 @@ from math import inf
 
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment, Object
-from noderotation.simulator.verdict.policies import cooldown, is_enforced, seconds_of, specs_over
+from noderotation.simulator.verdict.policies import cooldown, seconds_of, specs_over
 from noderotation.simulator.verdict.queries import (
     DO_NOT_DISRUPT,
     LAST_VERIFIED,
@@ -97,11 +97,7 @@ def _needs_protection(case: Case, moment: Moment, after: _Aftermath) -> bool:
     world = moment.world
     specs = specs_over(world, case.pool)
     moved = (each for each in after.drain.ready_before if each.kind in REPLICATED)
-    if (
-        not specs
-        or not all(map(is_enforced, specs))
-        or is_leaving(world["NodePool"]["", case.pool])
-    ):
+    if not specs or is_leaving(world["NodePool"]["", case.pool]):
         return False
     if not any(pods_wanted(world, each) for each in moved):
         return False
@@ -152,14 +148,8 @@ def _remains(case: Case, moment: Moment, after: _Aftermath) -> Iterator[tuple[fl
     timeout = after.completed + longest("safety.recoveryTimeout")
     record = verifications(pool).get(claim)
     if record is not None:
-        surged = bool(after.host)
         startup = max((seconds for _, seconds in record.get("startups", ())), default=0)
-        # Without a successor, `workloadChecks: Warn` waits for the workloads however long they take.
-        limit = (
-            max(timeout, after.completed + 2 * startup)
-            if surged or all(map(is_enforced, specs))
-            else inf
-        )
+        limit = max(timeout, after.completed + 2 * startup)
         countable = all(each.kind in {*REPLICATED, "Job"} for each in after.drain.ready_before)
         recovered = min(after.healthy_since if countable else inf, limit)
         soak = longest("safety.canarySoak") if record.get("canary") else 0.0

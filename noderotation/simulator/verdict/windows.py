@@ -13,9 +13,8 @@ from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Object
 from noderotation.simulator.verdict.queries import anchors, policies_of
 from noderotation.simulator.verdict.repairs import repairs
-from noderotation.simulator.verdict.times import SLACK, UNTIMED
+from noderotation.simulator.verdict.times import DAYS, SLACK, UNTIMED
 
-DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 _CLOCK = re.compile(r"(?:[01][0-9]|2[0-3]):[0-5][0-9]|24:00")
 
 

@@ -26,7 +26,8 @@ class Story(HistoryBuilder):
         self._waits: list[tuple[int, float]] = []
         self.put("NodePool", POOL)
         window = {"timezone": "UTC", "days": ALL_WEEK, "start": "00:00", "end": "24:00"}
-        usual = {"maintenanceWindows": [window], "surge": {"cooldownAfter": "2m"}}
+        surge = {"cooldownAfter": "2m", "maxUnavailable": 1}
+        usual = {"maintenanceWindows": [window], "surge": surge}
         self.put("RotationPolicy", POOL, spec=usual | spec)
 
     def wait(self, seconds: float) -> None:

@@ -134,7 +134,7 @@ def test_each_check_has_a_case_that_breaks_it() -> None:
     broken |= {"one_rotation_per_workload", "replacement_first"}  # in test_lanes.py
     broken |= {"shares_are_kept"}  # in tests/simulated/scenarios/test_wide.py
     broken |= {"successor_stays_protected", "verification_ends"}  # in test_verification.py
-    broken |= {"successor_before_the_move", "moved_with_care"}  # in test_moves.py
+    broken |= {"successor_before_the_move", "moved_with_care", "own_pool_first"}  # in test_moves.py
     broken |= {"replaced_before_the_delete", "kept_after_a_return"}  # in test_moves.py
     broken |= {"attempts_write_little"}  # in test_convergence.py
     every = [check.__name__ for check in (*ALWAYS, *AT_THE_END, *IN_THEIR_TIME)]

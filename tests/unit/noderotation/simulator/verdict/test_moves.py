@@ -7,8 +7,10 @@ import pytest
 
 from noderotation.simulator.verdict.checks import ALWAYS, complaints, judge
 from noderotation.simulator.verdict.moves import kept_after_a_return
+from noderotation.simulator.verdict.other_pools import own_pool_first
 from noderotation.simulator.verdict.queries import (
     CLOSED,
+    HELD,
     MOVE,
     POOL_LABEL,
     World,
@@ -169,12 +171,12 @@ def test_a_bad_move_is_named(steps: tuple[Step, ...], complaint: str) -> None:
 @pytest.mark.parametrize(
     ("surge", "is_accepted"),
     [
-        ({}, False),
+        ({}, True),
         ({"successorNodePools": {"matchLabels": {"team": "other"}}}, False),
         ({"successorNodePools": {"matchLabels": {"team": "shop"}}}, True),
     ],
 )
-def test_a_successor_may_be_only_in_a_selected_nodepool(
+def test_a_successor_may_be_only_in_a_nodepool_that_the_policy_allows(
     surge: dict[str, object], *, is_accepted: bool
 ) -> None:
     host = {
@@ -191,3 +193,68 @@ def test_a_successor_may_be_only_in_a_selected_nodepool(
         "Node": {("", "new"): host},
     }
     assert (missing_successor(world, POOL, "old", "old") is None) is is_accepted
+
+
+def with_limit(nodes: int) -> Step:
+    return lambda history: history.put("NodePool", POOL, spec={"limits": {"nodes": nodes}})
+
+
+def drifted(reason: str) -> Step:
+    conditions = [{"type": "Drifted", "status": "True", "reason": reason}]
+    status = {"nodeName": "old", "conditions": conditions}
+    return lambda history: history.put("NodeClaim", "old", status=status)
+
+
+def host_in_another_pool(history: HistoryBuilder) -> None:
+    labels = {POOL_LABEL: "spot"}
+    history.put("Node", "new", metadata={"labels": labels}, status=condition("Ready"))
+
+
+@pytest.mark.parametrize(
+    ("state", "complaints_wanted"),
+    [
+        (with_limit(0), 0),
+        (with_limit(1), 0),
+        (with_limit(2), 1),
+        (drifted("NodePoolDrifted"), 0),
+        (drifted("ImageDrifted"), 1),
+    ],
+)
+def test_by_default_pods_leave_only_a_nodepool_that_is_retired_full_or_changed(
+    state: Step, complaints_wanted: int
+) -> None:
+    changes = history_of(
+        histories.beginning, state, histories.anchored, host_in_another_pool, begun
+    )
+    assert len(complaints(changes, POOL, (own_pool_first,))) == complaints_wanted
+
+
+@pytest.mark.parametrize(
+    ("strategy", "reason", "is_accepted"),
+    [
+        ("MoveFirst", "ImagePullBackOff", True),
+        ("MoveFirst", "CreateContainerError", False),
+        ("Surge", "ImagePullBackOff", False),
+    ],
+)
+def test_only_a_move_may_begin_while_the_placeholder_lacks_its_image(
+    strategy: str, reason: str, *, is_accepted: bool
+) -> None:
+    def waits(history: HistoryBuilder) -> None:
+        containers = [{"state": {"waiting": {"reason": reason}}}]
+        status = {"phase": "Pending", "containerStatuses": containers}
+        history.put("Pod", "noderotation-surge-old", status=status)
+
+    changes = history_of(*SURGE, partial(with_strategy, strategy), waits, begun)
+    assert (complaints(changes, POOL, ALWAYS) == []) is is_accepted
+
+
+@pytest.mark.parametrize("is_drifted", [True, False])
+def test_only_a_drifted_node_may_stay_held_after_an_attempt(*, is_drifted: bool) -> None:
+    def held(history: HistoryBuilder) -> None:
+        history.put("Node", "old", metadata={"labels": {HELD: "true", POOL_LABEL: POOL}})
+        history.annotate("Node", "old", surge_for=None)
+
+    drift = [drifted("ImageDrifted")] if is_drifted else []
+    changes = history_of(*BEGIN, *drift, reopened, held, *END)
+    assert (complaints(changes, POOL, ALWAYS) == []) is is_drifted

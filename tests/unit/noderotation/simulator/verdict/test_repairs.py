@@ -43,7 +43,9 @@ def recorded(history: HistoryBuilder) -> None:
 def window_closes(history: HistoryBuilder) -> None:
     spec = history.objects["RotationPolicy", "weekend"]["spec"]
     window = spec["maintenanceWindows"][0] | {"days": ["Wed"]}
-    history.put("RotationPolicy", "weekend", spec=spec | {"maintenanceWindows": [window]})
+    # Otherwise its drift alone would let the node go first.
+    changes = {"maintenanceWindows": [window], "rotateDrifted": False}
+    history.put("RotationPolicy", "weekend", spec=spec | changes)
 
 
 @pytest.mark.parametrize("missing", [None, bad, drifted, pod_fails])

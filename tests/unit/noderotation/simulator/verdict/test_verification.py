@@ -114,10 +114,10 @@ def test_a_successor_that_has_failed_needs_no_protection() -> None:
     assert breaches(story) == []
 
 
-def test_a_policy_that_only_warns_need_not_protect_the_successor() -> None:
+def test_workload_checks_warn_excuses_no_unprotected_successor() -> None:
     story = rotated(safety={"workloadChecks": "Warn"})
     release(story)
-    assert breaches(story) == []
+    assert len(breaches(story)) == 1
 
 
 def test_only_the_successor_keeps_its_markers_when_the_anchor_is_cleared() -> None:
