@@ -16,9 +16,9 @@ from rich.console import Console
 
 from hooks.telemetry.log import configure
 from noderotation.flags.shared import output_flag
+from noderotation.simulator.demo.defaults import DefaultsDemo
 from noderotation.simulator.demo.historyfile import HistoryFile
 from noderotation.simulator.demo.page import page
-from noderotation.simulator.demo.recommended import RecommendedDemo
 from noderotation.simulator.demo.reportview import show_report
 from noderotation.simulator.demo.run import Demo, Outcome
 from noderotation.simulator.demo.view import Screen, screen
@@ -28,11 +28,21 @@ PAGE = Path("noderotation-demo.html")
 _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 
 
+class _Scenario(click.Choice[str]):
+    """The names of the scenarios. Release 0.8.0 documents another name for ``defaults``."""
+
+    @override
+    def convert(
+        self, value: object, param: click.Parameter | None, ctx: click.Context | None
+    ) -> str:
+        return super().convert("defaults" if value == "recommended" else value, param, ctx)
+
+
 @click.command(name="demo")
 @click.option(
     "--scenario",
-    type=click.Choice(["recommended", "faults"]),
-    help="What to show. The default is recommended, or faults with --output json.",
+    type=_Scenario(["defaults", "faults"]),
+    help="What to show. Without this flag, the scenario is defaults, or faults with --output json.",
 )
 @click.option(
     "--seed",
@@ -86,10 +96,10 @@ def command(
 ) -> None:
     """Watch noderotation rotate a simulated NodePool, in about a minute.
 
-    The demo needs no cluster and does not touch yours. You see the recommended set-up replace twelve
-    nodes, and then bring back the Pods that cannot start on a broken machine image. The scenario
-    "faults" instead begins with a policy's default settings, and injects failures into the rotations.
-    Both end with a comparison to Karpenter without noderotation.
+    The demo needs no cluster and does not touch yours. You see a policy with only a selector and
+    windows replace twelve nodes, and then bring back the Pods that cannot start on a broken machine
+    image. The scenario "faults" instead begins with the strategy Surge, and injects failures into the
+    rotations. Both end with a comparison to Karpenter without noderotation.
 
     At the end, the demo checks that noderotation followed its safety rules in the simulation, for
     example that rotations started only in maintenance windows. The exit status is 0 if all checks
@@ -97,14 +107,14 @@ def command(
     """
     if scenario is None:
         # Scripts rely on the member badImage of the JSON report, which only this scenario fills.
-        scenario = "faults" if output == "json" else "recommended"
+        scenario = "faults" if output == "json" else "defaults"
     with ExitStack() as stack:
         file = None if history is None else stack.enter_context(_claim(history))
         stack.enter_context(_logging_to(log))
         stack.enter_context(_ended_by_signals())
         console = Console(highlight=False)
         shown = Screen() if output == "json" else screen(console)
-        kind = FaultsDemo if scenario == "faults" else RecommendedDemo
+        kind = FaultsDemo if scenario == "faults" else DefaultsDemo
         demo = kind(seed, shown, pace if output == "text" else 0)
         try:
             outcome = _kept(demo, file)

@@ -132,7 +132,7 @@ class Faults:
         self._store.modify(NODES, "", node, change, "status")
 
     def _restore_policy(self) -> None:
-        policy = self._store.create(ROTATIONPOLICIES, manifests.policy())
+        policy = self._store.create(ROTATIONPOLICIES, manifests.surge_policy())
         self._say(f"Fault ended: The RotationPolicy {name_of(policy)} exists again.")
 
     def _set_budget(self, app: str, spec: Obj) -> None:

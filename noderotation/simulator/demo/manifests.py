@@ -44,8 +44,6 @@ REQUESTS: Final = {"cpu": "2500m", "memory": "1Gi"}
 LITTLE: Final = {"cpu": "500m", "memory": "256Mi"}
 """The requests of the single-replica Deployment. Two of its Pods fit next to any other Pod, because
 Karpenter counts both the old Pod and the new Pod."""
-ESTIMATES: Final = {"provisioningEstimate": "2m", "drainEstimate": "3m"}
-"""The policy's estimates for the simulated machines, which are faster than real ones."""
 AGENT: Final = "agent"
 GOOD_IMAGE: Final = "image-v1"
 BAD_IMAGE: Final = "image-v2"
@@ -67,8 +65,8 @@ def node_class() -> Obj:
     }
 
 
-def node_pool(lifetime: timedelta = LIFETIME) -> Obj:
-    """Return the NodePool. Its nodes expire after ``lifetime``, and drain within ten minutes."""
+def node_pool() -> Obj:
+    """Return the NodePool. Its nodes expire after twenty days, and drain within ten minutes."""
     requirements = {
         "karpenter.kwok.sh/instance-cpu": ["4"],
         "kubernetes.io/arch": ["amd64"],
@@ -83,7 +81,7 @@ def node_pool(lifetime: timedelta = LIFETIME) -> Obj:
                 {"key": key, "operator": "In", "values": values}
                 for key, values in requirements.items()
             ],
-            "expireAfter": f"{lifetime // timedelta(hours=1)}h",
+            "expireAfter": f"{LIFETIME // timedelta(hours=1)}h",
             "terminationGracePeriod": "10m",
         },
     }
@@ -146,7 +144,7 @@ def agent() -> Obj:
 
 
 def policy() -> Obj:
-    """Return the RotationPolicy, with two windows each night and estimates for this fast cluster."""
+    """Return the RotationPolicy, which has only a selector and two windows each night."""
     days = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
     windows = [
         {"timezone": "UTC", "days": days, "start": start, "end": end} for start, end in HOURS
@@ -158,10 +156,15 @@ def policy() -> Obj:
         "spec": {
             "nodePoolSelector": {"matchLabels": {"workload": POOL}},
             "maintenanceWindows": windows,
-            "rotateDrifted": True,
-            "surge": {"cooldownAfter": "15m", **ESTIMATES},
         },
     }
+
+
+def surge_policy() -> Obj:
+    """Return the RotationPolicy with the strategy Surge, and with estimates for this fast cluster."""
+    surge = {"cooldownAfter": "15m", "provisioningEstimate": "2m", "drainEstimate": "3m"}
+    minimal = policy()
+    return minimal | {"spec": minimal["spec"] | {"strategy": "Surge", "surge": surge}}
 
 
 def window(once: Window) -> Obj:

@@ -122,5 +122,5 @@ def judge_move(case: Case) -> list[Violation]:
 
 
 def judge_way_back(case: Case) -> list[Violation]:
-    """Return the violations in the whole history of the scenario ``recommended``."""
+    """Return the violations in the whole history of the scenario ``defaults``."""
     return violations(case, (*_CHECKS, every_pod_came_back))

@@ -16,9 +16,7 @@ if TYPE_CHECKING:
 
 _LONGEST_STATE: Final = 28
 """The width of the column of states. It is fixed, so that no column moves when a state changes."""
-_NEEDS: Final = MappingProxyType(
-    {"zone": 80, "age": 80, "successor": 66, "expires": 54, "age limit": 54}
-)
+_NEEDS: Final = MappingProxyType({"zone": 80, "age": 80, "successor": 66, "expires": 54})
 """The terminal width from which each optional column is shown."""
 _HOUR: Final = timedelta(hours=1)
 _GONE: Final = frozenset({State.REPLACED, State.LOST})
@@ -40,7 +38,7 @@ def full_table(progress: Progress, width: int) -> Table:
     table.add_column("old node", no_wrap=True, overflow="ellipsis", ratio=4)
     table.add_column("zone", no_wrap=True)
     table.add_column("age", no_wrap=True, justify="right")
-    table.add_column(_deadline_title(progress), no_wrap=True)
+    table.add_column("expires", no_wrap=True)
     table.add_column("state", no_wrap=True, overflow="ellipsis", width=_LONGEST_STATE)
     table.add_column("successor", no_wrap=True, overflow="ellipsis", ratio=4)
     for row in _by_deadline(progress):
@@ -61,7 +59,7 @@ def compact_table(progress: Progress) -> Table:
     table = Table(box=None, expand=True, padding=(0, 1, 0, 0))
     for _ in range(2):
         table.add_column("old node", no_wrap=True)
-        table.add_column(_deadline_title(progress), no_wrap=True)
+        table.add_column("expires", no_wrap=True)
         table.add_column("state", no_wrap=True, ratio=1)
     rows = _by_deadline(progress)
     half = (len(rows) + 1) // 2
@@ -77,10 +75,6 @@ def _compact_cells(row: Row) -> Sequence[Text]:
     elif row.blocked_by:
         state = "blocked by a PDB"
     return Text(row.claim), _expiry(row), _styled(row, state)
-
-
-def _deadline_title(progress: Progress) -> str:
-    return "expires" if progress.max_age is None else "age limit"
 
 
 def _by_deadline(progress: Progress) -> list[Row]:

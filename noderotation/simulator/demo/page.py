@@ -10,7 +10,6 @@ from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.page.document import render_html
 from noderotation.simulator.demo import schedule
-from noderotation.simulator.demo.recommended import RESERVE
 from noderotation.simulator.demo.run import AT_THE_LATEST, Outcome
 
 _KINDS: Final = frozenset(
@@ -32,8 +31,5 @@ def page(outcome: Outcome) -> str:
     rules = replace(read.fleet.drain_rules, has_settings=True)
     read = replace(read, fleet=replace(read.fleet, graceful_drain=True, drain_rules=rules))
     span = AT_THE_LATEST - schedule.INSTALLED
-    if outcome.report.is_recommended:
-        # The comparison with Karpenter alone needs a plan that lasts until the nodes would expire.
-        span += RESERVE
     made = build_report(read, schedule.INSTALLED, Assumptions(span))
     return render_html(replace(made, notes=[_NOTE, *made.notes]))

@@ -53,17 +53,10 @@ class Message:
 class Progress:
     """The state of the demo. ``start`` is the time from which the history counts its seconds."""
 
-    def __init__(
-        self,
-        pool: str,
-        windows: Sequence[Window],
-        start: datetime,
-        max_age: timedelta | None = None,
-    ) -> None:
+    def __init__(self, pool: str, windows: Sequence[Window], start: datetime) -> None:
         """Start without nodes and messages."""
         self.pool = pool
         self.windows = tuple(windows)
-        self.max_age = max_age
         self.now = start
         self.headline = ""
         """What the viewer should watch in the current part of the demo."""
@@ -106,7 +99,7 @@ class Progress:
         for row in filter(None, map(self.rows.get, turns)):
             row.begun = row.begun or self.now
             self._follow(row, moment)
-        told = Known(self.pool, self.rows, begun=self._begun, now=self.now, max_age=self.max_age)
+        told = Known(self.pool, self.rows, begun=self._begun, now=self.now)
         for sentence in sentences(moment, told):
             self.messages.append(Message(self.now, sentence))
         if text := announcement(moment):
@@ -162,8 +155,7 @@ class Progress:
             if self._begun:
                 return
             created = parse_time(claim["metadata"]["creationTimestamp"])
-            deadline = deadline_of(claim) if self.max_age is None else created + self.max_age
-            self.rows[name] = Row(name, created, deadline)
+            self.rows[name] = Row(name, created, deadline_of(claim))
         row = self.rows[name]
         row.node = node_of(claim) or row.node
         row.zone = label(claim, names.ZONE_LABEL) or row.zone

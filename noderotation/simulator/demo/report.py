@@ -64,8 +64,8 @@ class Report:
     """The outcome of the bad image under MoveFirst, or None if an earlier part failed."""
     comparison: Comparison | None = None
     """The comparison with Karpenter alone, or None if the verdict is a fail."""
-    is_recommended: bool = False
-    """Whether the scenario was ``recommended``."""
+    has_defaults: bool = False
+    """Whether the scenario was ``defaults``."""
 
     @property
     def replaced(self) -> int:
@@ -79,7 +79,7 @@ class Report:
             "violations": [str(one) for one in self.verdict.violations],
             "failedSyncs": self.failed_syncs,
             "rotations": [rotation.rotation_fields() for rotation in self.rotations],
-            # Null in the scenario `recommended`, in which `moveFirst` describes the way back.
+            # Null in the scenario `defaults`, in which `moveFirst` describes the way back.
             "badImage": None if self.image is None else self.image.image_fields(),
             "moveFirst": None if self.move is None else self.move.move_fields(),
             # Null after a violation of a safety rule.

@@ -35,18 +35,18 @@ POD_RETURNED: Final = (
     "With the strategy MoveFirst, one Pod tried that image and came back, and no service went down."
 )
 HOW_COMPARED: Final = (
-    "Both runs simulate the same NodePool, workloads and seed. noderotation ran with its optional "
+    "Both runs simulate the same NodePool, workloads and seed. noderotation ran with its "
     "graceful drain. With Karpenter alone, the nodes expired, and the bad image was the only injected "
     f"fault. Karpenter rolled out that image with its default disruption budget of {DEFAULT_BUDGET}."
 )
-RECOMMENDED_PASSED: Final = (
-    "PASS: noderotation replaced {} before their age limit, inside the maintenance windows, and each "
+DEFAULTS_PASSED: Final = (
+    "PASS: noderotation replaced {} before they expired, inside the maintenance windows, and each "
     "only after its Pods were Ready elsewhere. On the bad image, one Pod at a time failed and returned "
     "to its old node. No service went down, and no PodDisruptionBudget was violated."
 )
-RECOMMENDED_COMPARED: Final = (
-    "Both runs simulate the same workloads, without consolidation. Karpenter alone expired the nodes "
-    f"at the age limit, and rolled out the bad image with its default disruption budget of {DEFAULT_BUDGET}."
+DEFAULTS_COMPARED: Final = (
+    "Both runs simulate the same NodePool, without consolidation. Karpenter alone expired the nodes, "
+    f"and rolled out the bad image with its default disruption budget of {DEFAULT_BUDGET}."
 )
 WHAT_NEXT: Final = (
     "The way back is explained in docs/how-it-works.md. To see more go wrong, run "
@@ -65,7 +65,7 @@ def show_report(console: Console, end: Report) -> None:
     console.out("\n".join(_verdict(end, width)), style="green" if end.verdict.is_pass else "red")
     if end.comparison is not None:
         _print_table(console, _comparison(end.comparison))
-        notes = (RECOMMENDED_COMPARED, WHAT_NEXT) if end.is_recommended else (HOW_COMPARED,)
+        notes = (DEFAULTS_COMPARED, WHAT_NEXT) if end.has_defaults else (HOW_COMPARED,)
         console.out("\n\n".join("\n".join(wrapped(note, width)) for note in notes))
 
 
@@ -138,8 +138,8 @@ def _span(span: timedelta | None) -> str:
 def _verdict(end: Report, width: int) -> list[str]:
     if end.verdict.is_pass:
         nodes = "1 node" if end.replaced == 1 else f"{end.replaced} nodes"
-        if end.is_recommended:
-            return wrapped(RECOMMENDED_PASSED.format(nodes), width)
+        if end.has_defaults:
+            return wrapped(DEFAULTS_PASSED.format(nodes), width)
         passed = PASSED.format(nodes)
         if end.image is not None:
             passed += f" {IMAGE_STOPPED}"
@@ -154,7 +154,7 @@ def _verdict(end: Report, width: int) -> list[str]:
 
 def _violations(end: Report) -> Iterator[str]:
     """Yield the first violations of each check, and the number of the others."""
-    flags = "--scenario recommended --output json" if end.is_recommended else "--output json"
+    flags = "--scenario defaults --output json" if end.has_defaults else "--output json"
     kinds: dict[str, list[str]] = {}
     for one in end.verdict.violations:
         kinds.setdefault(one.check, []).append(str(one))

@@ -28,7 +28,7 @@ from noderotation.simulator.demo.rows import State
 from noderotation.simulator.demo.shop import create, shop_cluster
 from noderotation.simulator.hookserver import EvictionServer, HookServer
 from noderotation.simulator.recording import changes_of
-from noderotation.simulator.verdict.case import Case, Check, OperatorMark
+from noderotation.simulator.verdict.case import Case, OperatorMark
 from noderotation.simulator.verdict.checks import (
     ANSWERS,
     ROOM,
@@ -76,7 +76,6 @@ class SetUp:
     node_pool: Obj
     policy: Obj
     settings: dict[str, str]
-    max_age: timedelta | None = None
 
 
 class Demo(ABC):
@@ -88,7 +87,7 @@ class Demo(ABC):
         self._set_up = set_up
         self._seed = seed
         self._screen = screen
-        self._progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN, set_up.max_age)
+        self._progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN)
         self._history: list[Change] = []
         self._revision = 0
         self._pacer = Pacer(self._progress, screen, pace)
@@ -105,18 +104,14 @@ class Demo(ABC):
         return Outcome(end, self.history, self.marks)
 
     @abstractmethod
-    def _introduce(self) -> None:
-        """Explain the set-up, at the moment of the installation."""
-
-    @abstractmethod
     def _play(self) -> Report:
         """Run the parts of the scenario until one fails, and return the report on them."""
 
-    def _rotate_all(self, headline: str, *also: Check) -> Verdict:
+    def _rotate_all(self, headline: str) -> Verdict:
         """Run until all old nodes are gone, and return the verdict on their rotations."""
         self._watch(headline)
         self._go_on(self._is_over)
-        return judge(self.history, manifests.POOL, self.marks, also=(*PROMISED, *also))
+        return judge(self.history, manifests.POOL, self.marks, also=PROMISED)
 
     def _run_window(
         self, headline: str, window: schedule.Window, until: Callable[[], bool]
@@ -215,4 +210,8 @@ class Demo(ABC):
         self._say(
             "The cluster, Karpenter and the clock are simulated. noderotation runs its real code."
         )
-        self._introduce()
+        first = schedule.BEGIN + schedule.LIFETIME
+        self._say(f"The first of the {manifests.SIZE} nodes will expire on {first:%a %H:%M}.")
+        self._say(
+            f"An administrator installs noderotation, with the maintenance windows {schedule.HOURS_TEXT}."
+        )

@@ -48,7 +48,6 @@ class Known:
     rows: Mapping[str, Row]
     begun: bool
     now: datetime
-    max_age: timedelta | None
 
 
 def sentences(moment: Moment, known: Known) -> Iterator[str]:
@@ -104,8 +103,7 @@ def _of_lane(moment: Moment, known: Known, lane: int) -> Iterator[str]:
         if has_condition(moment.world["NodeClaim"].get(("", now), {}), "Drifted"):
             yield f"noderotation starts to rotate node {now}, which has drifted."
         elif row is not None and row.deadline is not None:
-            fate = "would expire" if known.max_age is None else "reaches the age limit"
-            yield f"noderotation starts to rotate node {now}, which {fate} on {row.deadline:%a %H:%M}."
+            yield f"noderotation starts to rotate node {now}, which would expire on {row.deadline:%a %H:%M}."
     if is_verifying_canary(pool, lane) and not is_verifying_canary(before, lane):
         yield (
             "This rotation is a canary that tests the new node's image. "

@@ -1,4 +1,4 @@
-"""The scenario ``faults``: the default strategy under injected faults, a halt, and then one move."""
+"""The scenario ``faults``: the strategy Surge under injected faults, a halt, and then one move."""
 
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, override
@@ -37,7 +37,7 @@ class FaultsDemo(Demo):
     def __init__(self, seed: int, screen: Screen, pace: float) -> None:
         """Create the cluster."""
         super().__init__(
-            seed, screen, pace, SetUp(manifests.node_pool(), manifests.policy(), SETTINGS)
+            seed, screen, pace, SetUp(manifests.node_pool(), manifests.surge_policy(), SETTINGS)
         )
         self._scenario = Scenario(self._cluster.store, self._cluster.at, self._say)
 
@@ -45,14 +45,6 @@ class FaultsDemo(Demo):
     @override
     def marks(self) -> tuple[OperatorMark, ...]:
         return tuple(self._scenario.marks)
-
-    @override
-    def _introduce(self) -> None:
-        first = schedule.BEGIN + schedule.LIFETIME
-        self._say(f"The first of the {manifests.SIZE} nodes will expire on {first:%a %H:%M}.")
-        self._say(
-            f"An administrator installs noderotation, with the maintenance windows {schedule.HOURS_TEXT}."
-        )
 
     @override
     def _play(self) -> Report:

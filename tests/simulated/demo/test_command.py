@@ -73,7 +73,7 @@ def test_a_demo_that_is_ended_leaves_its_history_and_nothing_else(
     with begin(tmp_path, *flags, stdout=subprocess.PIPE) as demo:
         assert demo.stdout is not None
         assert demo.stderr is not None
-        assert demo.stdout.readline().startswith("Watch the recommended set-up replace 12 nodes")
+        assert demo.stdout.readline().startswith("Watch noderotation replace 12 nodes at night")
         assert any("are simulated" in line for line in demo.stdout)
         demo.send_signal(number)
         assert (demo.wait(LONGEST / 2), demo.stderr.read()) == (128 + number, "")

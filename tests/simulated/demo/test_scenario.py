@@ -177,7 +177,7 @@ def test_the_successors_kubelet_falls_silent_between_the_two_writes(stage: Stage
 
 
 def test_the_successor_is_cordoned_between_the_two_writes_of_another_one(stage: Stage) -> None:
-    stage.store.create(ROTATIONPOLICIES, manifests.policy())
+    stage.store.create(ROTATIONPOLICIES, manifests.surge_policy())
     claim = stage.turns(CLOSED)
     stage.machine("new-1")
     node = "node-of-new-1"
@@ -196,7 +196,7 @@ def test_the_successor_is_cordoned_between_the_two_writes_of_another_one(stage: 
 
 
 def test_a_policy_is_missing_for_a_while(stage: Stage) -> None:
-    policy = stage.store.create(ROTATIONPOLICIES, manifests.policy())
+    policy = stage.store.create(ROTATIONPOLICIES, manifests.surge_policy())
     stage.turns(UNGOVERNED)
     stage.run_to(stage.clock.now() + UNDER_WAY)
     assert stage.store.all(ROTATIONPOLICIES) == []

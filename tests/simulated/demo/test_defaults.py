@@ -1,31 +1,21 @@
-"""The demo without flags shows the recommended set-up, and ends with the way back."""
+"""The demo without flags shows a policy with only windows, and ends with the way back."""
 
 import re
-from dataclasses import replace
 
 import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
-from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.policy import Policy
-from noderotation.output.suggest.manifest import manifest_of
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.comparison import measure
+from noderotation.simulator.demo.defaults import WATCH_NIGHT, WATCH_WAY_BACK, default_set_up
 from noderotation.simulator.demo.imageverdict import before_the_update
 from noderotation.simulator.demo.moveverdict import every_pod_came_back
 from noderotation.simulator.demo.progress import Progress
-from noderotation.simulator.demo.recommended import (
-    MAX_AGE,
-    WATCH_NIGHT,
-    WATCH_WAY_BACK,
-    before_the_age_limit,
-)
 from noderotation.simulator.demo.view import picture
 from noderotation.simulator.verdict.budgets import budgets_there
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.singletons import singletons_there
 from tests.support.checkout import ROOT
-from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 from tests.support.simulator.demo.consoles import console, written
 from tests.support.simulator.demo.runs import LONGEST, Ran, run
 
@@ -34,19 +24,12 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(2 * LONGEST)]
 
 @pytest.fixture(scope="module")
 def ran(tmp_path_factory: pytest.TempPathFactory) -> Ran:
-    return run(tmp_path_factory.mktemp("recommended"))
+    return run(tmp_path_factory.mktemp("defaults"))
 
 
-def test_it_passes_with_the_recommended_set_up(ran: Ran) -> None:
+def test_it_passes_with_only_a_selector_and_windows(ran: Ran) -> None:
     assert (ran.status, ran.stderr) == (0, "")
-    first = {one.kind: one.object for one in reversed(ran.changes)}
-    policy = first["RotationPolicy"]["spec"]
-    pool = first["NodePool"]["spec"]
-    surge = RECOMMENDED_SPEC["surge"] | manifests.ESTIMATES
-    parsed = parse_policy(first["RotationPolicy"])
-    assert isinstance(parsed, Policy)
-    assert settings_of(manifest_of(parsed)["spec"]) == RECOMMENDED_SPEC | {"surge": surge}
-    assert (policy["maxAge"], pool["template"]["spec"]["expireAfter"]) == ("480h", "1152h")
+    assert list(default_set_up().policy["spec"]) == ["nodePoolSelector", "maintenanceWindows"]
     last = {one.kind: one.object for one in ran.changes}
     assert parse_nodepool(last["NodePool"]).drift_is_held
 
@@ -79,13 +62,12 @@ def test_the_comparison_counts_neither_a_move_nor_an_empty_successor_as_harm(ran
 
 def test_the_page_lasts_until_the_nodes_would_expire(ran: Ran) -> None:
     page = ran.history.with_name("noderotation-demo.html").read_text(encoding="utf-8")
-    # The reserve is longer than maxAge, so each node is rotated twice in that time.
-    assert "contains 24 rotations" in page
+    assert "contains 12 rotations" in page
     assert "12 would expire" in page
 
 
-def test_the_live_view_shows_the_age_limit_and_the_move_within_80_by_24(ran: Ran) -> None:
-    progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN, MAX_AGE)
+def test_the_live_view_shows_the_expiry_and_the_move_within_80_by_24(ran: Ran) -> None:
+    progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN)
     progress.headline = WATCH_NIGHT
     for change in ran.changes:
         progress.see(change)
@@ -94,12 +76,7 @@ def test_the_live_view_shows_the_age_limit_and_the_move_within_80_by_24(ran: Ran
     on = console(terminal=False)
     on.print(picture(progress, 24, 80))
     assert len(written(on).splitlines()) < 24
-    assert re.search(r"age limit +state.*\n.*Sun 08:00 Pods are moving", written(on))
-
-
-def test_nodes_that_are_replaced_a_day_later_fail_the_verdict(ran: Ran) -> None:
-    late = [replace(one, at=one.at + 24 * 3600) for one in ran.changes]
-    assert len(before_the_age_limit(Case(late, manifests.POOL))) == manifests.SIZE
+    assert re.search(r"expires +state.*\n.*Sun 08:00 Pods are moving", written(on))
 
 
 def test_a_pod_that_does_not_come_back_fails_the_verdict(ran: Ran) -> None:
