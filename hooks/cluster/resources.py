@@ -52,6 +52,7 @@ POLICIES: Final = f"/apis/{names.POLICY_GROUP}/{names.POLICY_VERSION}"
 
 NODEPOOLS: Final = Resource(KARPENTER, "nodepools")
 NODECLAIMS: Final = Resource(KARPENTER, "nodeclaims")
+EC2NODECLASSES: Final = Resource("/apis/karpenter.k8s.aws/v1", "ec2nodeclasses")
 NODES: Final = Resource("/api/v1", "nodes")
 PODS: Final = Resource("/api/v1", "pods")
 PODDISRUPTIONBUDGETS: Final = Resource("/apis/policy/v1", "poddisruptionbudgets")

@@ -52,7 +52,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import ClaimState, Node
 from hooks.rotation.state.annotations import record_attempt_end
 from hooks.rotation.state.closed_nodes import reopen_change
-from hooks.rotation.state.node_marks import unprotect_change
+from hooks.rotation.state.node_marks import NodeChange, own_protection_change, unprotect_change
 from hooks.rotation.successor.placeholder import label_value
 
 NODEPOOL: Final = Kind("NodePool", NODEPOOLS, custom=True)
@@ -153,8 +153,8 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
         _delete_placeholder(editor, pod)
     for pod in _list_detached(editor):
         _restore(editor, pod)
-    for node in editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []:
-        editor.patch(NODE, node, lambda obj: _and_reopen(obj, _unprotect_patch(obj)))
+    for node in editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS, names.HELD)) or []:
+        editor.patch(NODE, node, _release_patch)
     claims = editor.list_with_keys(NODECLAIM, CLAIM_KEYS) or []
     # A second run finds a restart through the annotations of the NodeClaim and of the Deployment. So these
     # stay until the restart has been undone.
@@ -290,9 +290,18 @@ def _unprotect_patch(obj: Json) -> list[Json]:
 
 def _and_reopen(obj: Json, patch: list[Json]) -> list[Json]:
     """Return ``patch`` with the operations added that reopen the Node ``obj`` if it is closed."""
-    reopening = build_node_patch(obj, reopen_change(_parse_node(obj)))
+    return _joined(patch, build_node_patch(obj, reopen_change(_parse_node(obj))))
+
+
+def _release_patch(obj: Json) -> list[Json]:
+    """Return the JSON Patch that removes all of noderotation's marks from the Node ``obj``."""
+    unhold = NodeChange(own_protection_change(_parse_node(obj), wanted=False), {names.HELD: None})
+    return _joined(_and_reopen(obj, _unprotect_patch(obj)), build_node_patch(obj, unhold))
+
+
+def _joined(patch: list[Json], other: list[Json]) -> list[Json]:
     # Both patches begin with the same test of the resourceVersion, and both may remove do-not-disrupt.
-    return patch + [operation for operation in reopening if operation not in patch]
+    return patch + [operation for operation in other if operation not in patch]
 
 
 def _find_left_closed(editor: BulkEditor, nodes: Sequence[Json]) -> set[str]:

@@ -129,6 +129,10 @@ MOVE_NOT_PERMITTED: Final = _gauge(
 UNPROTECTED: Final = _gauge(
     "unprotected", "1 while the NodePool lacks disruption budgets that its policy relies on."
 )
+HANDING_BACK: Final = _gauge(
+    "drift_handing_back",
+    "1 while the drift block runs out, because no rotation could start by the drift deadline.",
+)
 LONG_HOLD: Final = _gauge(
     "long_hold", "1 while a hold has lasted for a whole maintenance window, or for a day."
 )
@@ -294,6 +298,7 @@ POOL_GAUGES: Final = (
     SOAKING_MOVES,
     MOVE_NOT_PERMITTED,
     UNPROTECTED,
+    HANDING_BACK,
     LONG_HOLD,
     HALT_URGENT,
 )

@@ -57,6 +57,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.SOAKING_MOVES: figures.soaking_moves,
         definitions.MOVE_NOT_PERMITTED: figures.move_not_permitted,
         definitions.UNPROTECTED: figures.unprotected,
+        definitions.HANDING_BACK: figures.handing_back,
         definitions.LONG_HOLD: figures.long_hold,
         definitions.HALT_URGENT: figures.halt_urgent,
     }

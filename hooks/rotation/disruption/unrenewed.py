@@ -36,9 +36,11 @@ def is_blocked_by_user(pool: Pool) -> bool:
 
 def gap_without_rotate_drifted(pool: Pool, policy: Policy, now: datetime) -> Gap | None:
     """Return the gap of a NodePool whose policy has dropped ``rotateDrifted``."""
-    why = f"RotationPolicy {policy.name} does not set rotateDrifted, so the drift block is not renewed."
+    why = (
+        f"RotationPolicy {policy.name} has rotateDrifted: false, so the drift block is not renewed."
+    )
     advice = (
-        "If that is a mistake, set rotateDrifted: true. Otherwise manageBudgets: false removes all of"
+        "If that is a mistake, remove that field. Otherwise manageBudgets: false removes all of"
         " noderotation's budgets."
     )
     return _unblocked(pool, Obstacle.CANNOT_ROTATE, why, advice, now)

@@ -188,6 +188,8 @@ class PoolGauges:
     move_not_permitted: bool = False
     unprotected: bool = False
     """Whether the NodePool lacks disruption budgets that its policy relies on. A dry run relies on none."""
+    handing_back: bool = False
+    """Whether the drift block is running out, because no rotation could start by the drift deadline."""
     drift_loop: bool = False
     ahead: int = 0
     """The number of NodeClaims that are planned to be rotated before they are due."""

@@ -192,10 +192,8 @@ def warnings_of_limits(policy: Policy, pool: Pool, *, room_elsewhere: bool) -> I
     if has_choice and room_elsewhere:
         return
     exhausted = sorted(_exhausted_limits(pool))
-    if is_retired(pool) and has_choice:
-        message = STRANDED_ADVICE
-    elif is_retired(pool):
-        message = f"The NodePool has a limit of 0, so it can get no successor. {RETIRED_ADVICE}"
+    if is_retired(pool):
+        message = STRANDED_ADVICE if has_choice else RETIRED_ADVICE
     elif exhausted and not policy.recreate:
         message = (
             f"The NodePool has reached its limit for {', '.join(exhausted)}, so Karpenter cannot "
@@ -204,9 +202,7 @@ def warnings_of_limits(policy: Policy, pool: Pool, *, room_elsewhere: bool) -> I
     else:
         return
     if has_choice:
-        message = (
-            f"No other NodePool in surge.successorNodePools can provide a successor. {message}"
-        )
+        message = f"No other NodePool can provide a successor. {message}"
     yield warning(Code.NO_HEADROOM, message)
 
 

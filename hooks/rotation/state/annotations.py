@@ -148,7 +148,7 @@ def record_delete_decision(lane: Lane, started: datetime | None, now: datetime) 
     """
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
     if lane.waiting is not None:
-        # A release without this annotation has ended an earlier rotation, and has left the annotation.
+        # The annotation is left from an earlier rotation.
         changes[names.WAITING] = None
     # Callers also use this function to restore lost annotations, so times that are already recorded are
     # kept.

@@ -27,6 +27,7 @@ from hooks.rotation.model.writes import (
     DeregisterNode,
     EmitEvent,
     EvictPods,
+    HoldNode,
     PatchClaim,
     ProtectNode,
     RefusedWrite,
@@ -44,6 +45,7 @@ _ESSENTIAL_STEPS: Final = ADVANCING_STEPS | {Step.STEP_BACK}
 """The steps whose writes must succeed for a rotation to continue."""
 _CONSEQUENCES: Final[Mapping[type, str]] = {
     CloseNode: "The Node stays open to new Pods.",
+    HoldNode: "Karpenter may replace the Drifted Node at any hour, or the Node may keep do-not-disrupt.",
     DeregisterNode: "The Node stays in its load balancers until Karpenter drains it.",
     EvictPods: "The Pod stays on the node on which it has failed.",
     UndoRestarts: "The Deployment keeps a second Pod, which may be unable to start.",
@@ -62,7 +64,7 @@ _SKIPPED: Final = (
 
 def is_essential(decision: Decision, write: Write) -> bool:
     """Return whether the rotation of ``decision`` cannot continue if ``write`` is refused."""
-    if isinstance(write, CloseNode | ReopenNode):
+    if isinstance(write, CloseNode | ReopenNode | HoldNode):
         return False
     if decision.step is Step.AWAIT_SUCCESSOR and decision.placeholder is None:
         # No placeholder Pod is created while any write is outstanding, even one for an earlier rotation.

@@ -100,8 +100,8 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
     )
     if candidate.situation.policy.successor_pools is not None:
         detail += (
-            ", or check the other NodePools in surge.successorNodePools: each is halted, paused or full,"
-            f" or cannot run all Pods of Node {candidate.claim.node_name}"
+            f", or let another NodePool take the Pods of Node {candidate.claim.node_name}: each is halted,"
+            " paused, full, left out by surge.successorNodePools, or unable to run them"
         )
     return StartBlocker(Reason.NO_HEADROOM, detail=detail, limits=exceeded)
 

@@ -1,0 +1,44 @@
+"""Gives up a NodePool's drift block if no rotation can even start by the drift deadline.
+
+Karpenter may still be able to replace those nodes, and they must not stay unpatched. A failed attempt never
+counts, because it may have met a bad image, and Karpenter would then roll that image out to every node.
+"""
+
+from datetime import datetime
+from typing import Final
+
+from hooks import names
+from hooks.rotation.context import View
+from hooks.rotation.model.decision import Decision, Upkeep
+from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.schedule import drift_deadline
+
+_CANNOT_START: Final = frozenset(
+    {Reason.NO_HEADROOM, Reason.NO_SUCCESSOR_POSSIBLE, Reason.SURGE_NOT_CREATED}
+)
+"""The reasons for which Karpenter is not even asked for a successor."""
+
+
+def review_successors(view: View, decision: Decision) -> Upkeep:
+    """Return the change to ``no-successor``, which leaves the Drifted nodes to Karpenter."""
+    stored = view.pool.no_successor
+    found = decision.reason.value if decision.reason in _CANNOT_START else stored
+    wanted = found if found and _is_stalled(view) else ""
+    return Upkeep({} if wanted == stored else {names.NO_SUCCESSOR: wanted or None})
+
+
+def _is_stalled(view: View) -> bool:
+    """Return whether a node is past its drift deadline, and no Pod has been moved since it drifted."""
+    pool = view.pool
+    policy = view.governance.policy
+    if policy is None or view.is_paused:
+        return False
+    # Each of these shows that attempts do start.
+    if view.obs.placeholders or pool.is_under_suspicion:
+        return False
+    # One node that stays behind after a rollout must not cost the others their protection.
+    ends = (lane.last_rotation_at for lane in pool.lanes)
+    last = max((at for at in ends if isinstance(at, datetime)), default=ALWAYS)
+    overdue = (claim for claim in view.obs.claims if drift_deadline(policy, claim) <= view.now)
+    return any((claim.drifted_at or ALWAYS) > last for claim in overdue)
