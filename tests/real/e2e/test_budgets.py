@@ -22,6 +22,7 @@ from tests.support.real.e2e.programs import programs
 from tests.support.real.e2e.stage import HookServer, run_command
 from tests.support.real.e2e.visible import denial, present
 from tests.support.real.node import needs
+from tests.support.scenarios.managed_budgets import DEFAULT
 from tests.support.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.support.waiting import wait_until
@@ -137,7 +138,7 @@ def test_a_new_nodepool_is_protected_and_our_patches_drift_no_node(plane: Contro
     )
     pool.await_budgets(0)
     plane.api.delete("RotationPolicy", "given-back")
-    assert pool.disruption().budgets == ({"nodes": "10%"},)
+    assert pool.disruption().budgets == (DEFAULT,)
     wait_until(
         "Karpenter replaces the node",
         lambda: original not in [claim["metadata"]["name"] for claim in pool.claims()],
@@ -219,7 +220,7 @@ def test_each_way_of_applying_a_nodepool(
 
     assert apply(pool.manifest())
     pool.await_budgets()
-    assert pool.disruption().of_user == ({"nodes": "10%"},)
+    assert pool.disruption().of_user == (DEFAULT,)
 
 
 def test_a_policy_that_denies_the_patch_is_reported(plane: ControlPlane) -> None:
@@ -249,7 +250,7 @@ def test_our_patches_and_metacontrollers_updates_lose_nothing(plane: ControlPlan
         stored = pool.stored()
         disruption = parse_disruption(stored)
         assert disruption.own == disruption.recorded
-        assert disruption.of_user == ({"nodes": "10%"},)
+        assert disruption.of_user == (DEFAULT,)
         return (
             len(disruption.own) == budgets
             and names.ROTATE_NOW not in stored["metadata"]["annotations"]

@@ -129,8 +129,10 @@ def test_the_advised_budgets_allow_a_repair_and_it_is_recorded(stage: RealStage)
     (claim,) = driver.originals
     node = driver.world.node_of(claim)["metadata"]["name"]
     driver.world.annotate_node(node, {names.DO_NOT_DISRUPT: "true"})
+    no_repairs = [{"nodes": "0"}, {"nodes": "0", "reasons": [names.UNHEALTHY_DISRUPTION]}]
+    stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": {"budgets": no_repairs}}})
     set_condition(stage, node, "KWOKUnhealthy", "True")
-    driver.stays("a budget of 0 without reasons blocks the repair", driver.kept(claim), 55)
+    driver.stays("a budget of 0 for Unhealthy blocks the repair", driver.kept(claim), 55)
     stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": {"budgets": ADVISED_BUDGETS}}})
     assert parse_nodeclaim(driver.deleted(claim).object).disruption == names.UNHEALTHY_DISRUPTION
     assert recorded_cause(driver, claim) == ("Interrupted", "NodeRepair")

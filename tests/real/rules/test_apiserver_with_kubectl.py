@@ -178,5 +178,5 @@ def test_it_applies_from_either_side(store: ObjectStore, kubectl: Kubectl) -> No
 def test_it_finds_its_way_by_discovery(kubectl: Kubectl) -> None:
     listed = kubectl("api-resources", "-o", "name").split()
     assert {"nodes", "nodepools.karpenter.sh", "rotationpolicies.noderotation.io"} <= set(listed)
-    assert "Server Version: v1.36.3" in kubectl("version")
+    assert "Server Version: v1.37.4" in kubectl("version")
     assert kubectl("get", "--raw", "/readyz") == "ok"

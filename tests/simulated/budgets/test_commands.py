@@ -15,7 +15,7 @@ from tests.support.forecast.drift import drifted, said
 from tests.support.forecast.dumps import NO_DRIFT, Object, dump, node, policy, pool
 from tests.support.hook_calls.mergepatch import merged
 from tests.support.recommended import RECOMMENDED_SPEC
-from tests.support.scenarios.managed_budgets import DAY, DEFAULT, HOUR, Managed
+from tests.support.scenarios.managed_budgets import DAY, DEFAULT, HOUR, OWN, Managed
 from tests.support.scenarios.policies import stamp
 
 pytestmark = pytest.mark.long
@@ -103,13 +103,13 @@ def test_pause_promises_nothing_while_nothing_syncs(stage: Managed) -> None:
 
 def test_sweep_gives_the_nodepool_back(stage: Managed) -> None:
     stage.cluster.clock.advance_to(datetime.now(UTC) - timedelta(hours=1))
-    stage.add_pool(budgets=[{"nodes": "20%"}])
+    stage.add_pool(budgets=[OWN])
     stage.govern()
     stage.uninstall()
     assert "Drift is still blocked" in stage.command("sweep").output
     assert stage.blocks("Drifted")
     assert stage.command("sweep", "--unblock-drift").status == 0
-    assert stage.budgets() == [{"nodes": "20%"}]
+    assert stage.budgets() == [OWN]
     assert not [key for key in stage.marks() if key.startswith(names.PREFIX)]
 
 

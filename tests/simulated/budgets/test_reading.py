@@ -93,7 +93,7 @@ def test_a_nodepool_is_never_given_back_without_any_budget() -> None:
         exposed=None,
     )
     assert change is not None
-    assert (change.budgets, change.record) == ((DEFAULT,), None)
+    assert (change.budgets, change.record) == (({"nodes": "10%"},), None)
 
 
 def test_drift_is_left_to_karpenter_where_no_node_can_be_rotated() -> None:

@@ -130,7 +130,7 @@ def test_only_the_run_with_noderotation_pauses_consolidation(
     cluster = replace(cluster.with_default_consolidation(), pauses_consolidation=pauses)
     cluster = replace(cluster, features=cluster.features | {"manageBudgets": pauses})
     (life,) = play(cluster, setup).lives("NodePool")
-    pausing = ["Underutilized" in str(e.obj["spec"]["disruption"].get("budgets")) for e in life]
+    pausing = ["['Underutilized']" in str(e.obj["spec"]["disruption"]["budgets"]) for e in life]
     assert (any(pausing), pausing[-1]) == (expected, False)
 
 

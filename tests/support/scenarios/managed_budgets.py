@@ -14,7 +14,9 @@ from tests.support.scenarios.manifests import Shape, lodgers, node_class, node_p
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.support.scenarios.stage import Object, Ran
 
-DEFAULT: Object = {"nodes": "10%"}
+STORED_REASONS: Object = {"reasons": ["Empty", "Drifted", "Underutilized"]}
+"""What the API server adds to a budget that lists no reasons, since Karpenter 1.16."""
+DEFAULT: Object = {"nodes": "10%"} | STORED_REASONS
 HOUR = timedelta(hours=1)
 DAY = 24 * HOUR
 EVENING: Object = ALWAYS_OPEN | {"start": "20:00", "end": "23:00"}
@@ -74,7 +76,7 @@ class Managed(WithCommands):
         self.pause(1)
 
     def budgets(self, name: str = "pa") -> Any:
-        return self.api.get("NodePool", name)["spec"]["disruption"].get("budgets", [DEFAULT])
+        return self.api.get("NodePool", name)["spec"]["disruption"]["budgets"]
 
     def set_budgets(self, *budgets: Object, name: str = "pa") -> None:
         self.api.patch("NodePool", name, {"spec": {"disruption": {"budgets": list(budgets)}}})
@@ -104,8 +106,8 @@ class Managed(WithCommands):
         return self.command_at_once("status", *arguments, f"--at={stamp(self.now())}")
 
 
-OWN: Object = {"nodes": "20%"}
-STOP_ALL: Object = {"nodes": "0"}
+OWN: Object = {"nodes": "20%"} | STORED_REASONS
+STOP_ALL: Object = {"nodes": "0"} | STORED_REASONS
 
 
 def rotate_now(stage: Managed, name: str = "pa") -> None:

@@ -40,8 +40,8 @@ _IN_ALL: Final = frozenset(
 )
 _VERSION: Final = {
     "major": "1",
-    "minor": "36",
-    "gitVersion": "v1.36.3",
+    "minor": "37",
+    "gitVersion": "v1.37.4",
     "gitCommit": "",
     "gitTreeState": "",
     "buildDate": "1970-01-01T00:00:00Z",

@@ -19,6 +19,7 @@ from tests.support.forecast.dumps import NOW, Object, node, ours, pool
 from tests.support.forecast.random_fleets import follow
 from tests.support.hook_calls.mergepatch import merged
 from tests.support.repository.manifest_files import the
+from tests.support.scenarios.managed_budgets import DEFAULT, STOP_ALL
 
 UNBLOCK = ("sweep", "--unblock-drift")
 BY_DAY = {"schedule": "0 9 * * *", "duration": "8h"}
@@ -63,14 +64,14 @@ def test_it_removes_exactly_what_suggest_has_added(
 def test_karpenters_default_takes_the_place_of_an_empty_list(server: StandIn, run: Run) -> None:
     put(server, with_budgets(DRIFT_BUDGET, PAUSE), with_budgets(name="web"))
     assert '+     - {nodes: "10%"}' in run(*UNBLOCK).stdout
-    assert (budgets_in(server), budgets_in(server, "web")) == ([{"nodes": "10%"}], [])
+    assert (budgets_in(server), budgets_in(server, "web")) == ([DEFAULT], [])
 
 
 def test_a_wider_block_stays_and_is_reported(server: StandIn, run: Run) -> None:
-    put(server, with_budgets({"nodes": "0"}, DRIFT_BUDGET))
+    put(server, with_budgets(STOP_ALL, DRIFT_BUDGET))
     done = run(*UNBLOCK)
-    assert (done.exit_code, budgets_in(server)) == (3, [{"nodes": "0"}])
-    assert '{nodes: "0"}, which blocks drift' in done.stderr
+    assert (done.exit_code, budgets_in(server)) == (3, [STOP_ALL])
+    assert "Underutilized]}, which blocks drift" in done.stderr
 
 
 def test_a_managed_nodepool_gets_a_change_for_git(server: StandIn, run: Run) -> None:
@@ -116,7 +117,7 @@ def test_a_refusal_does_not_stop_the_other_nodepools(server: StandIn, run: Run) 
 @pytest.mark.parametrize(
     "own",
     [
-        [DRIFT_BUDGET | BY_DAY, {"nodes": "0", "schedule": "0 17 * * *", "duration": "16h"}],
+        [DRIFT_BUDGET | BY_DAY, STOP_ALL | {"schedule": "0 17 * * *", "duration": "16h"}],
         [OWN | {"schedule": "0 25 * * *", "duration": "1h"}],
     ],
 )

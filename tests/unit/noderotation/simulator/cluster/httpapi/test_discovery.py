@@ -11,7 +11,7 @@ def test_it_is_healthy(client: Client) -> None:
 
 
 def test_its_version_is_that_of_the_server_it_was_compared_with(client: Client) -> None:
-    assert client.get("/version")["gitVersion"] == "v1.36.3"
+    assert client.get("/version")["gitVersion"] == "v1.37.4"
 
 
 def test_groups_and_versions_are_listed(client: Client) -> None:

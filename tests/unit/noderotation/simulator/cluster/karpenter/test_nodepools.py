@@ -19,7 +19,7 @@ def test_what_was_left_out_gets_karpenters_defaults() -> None:
     cluster.settle()
     spec = cluster.store.get(NODEPOOLS, "", "api")["spec"]
     assert spec["disruption"] == {
-        "budgets": [{"nodes": "10%"}],
+        "budgets": [{"nodes": "10%", "reasons": ["Empty", "Drifted", "Underutilized"]}],
         "consolidateAfter": "0s",
         "consolidationPolicy": "WhenEmptyOrUnderutilized",
     }
