@@ -1,4 +1,4 @@
-# The Surge policy of node-rotation-controller. That project's manifests lack the first two fields of this spec.
+# The default policy of node-rotation-controller 0.7.0, with two more fields: the first two of the spec.
 # With them, noderotation rotates one node at a time, only for its age, and Karpenter drains the old node as soon
 # as the successor is ready. A node of nodepool.yaml is due after 5 days, 22 hours and 43 minutes.
 apiVersion: noderotation.io/v1alpha1
@@ -30,6 +30,8 @@ spec:
         - karpenter.sh/capacity-type
       preferred: []
     forcefulFallback:
+      enabled: false
+    wholeNodeReservation:
       enabled: false
   prePull:
     enabled: false

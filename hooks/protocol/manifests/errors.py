@@ -93,6 +93,7 @@ _EXAMPLES: Final[Mapping[str, str]] = MappingProxyType(
         "surge": "{parallelism: 2}",
         "matchNodeRequirements": "{required: [kubernetes.io/arch]}",
         "forcefulFallback": "{enabled: true}",
+        "wholeNodeReservation": "{enabled: false}",
         "safety": "{recoveryTimeout: 30m}",
         "prePull": "{enabled: true}",
         "imagePullSecrets": "[{name: registry-credentials}]",

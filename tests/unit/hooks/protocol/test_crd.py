@@ -184,6 +184,7 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
         "spec.surge.drainEstimate",
         "spec.surge.provisioningEstimate",
         "spec.surge.retryBackoff",
+        "spec.surge.wholeNodeReservation.enabled",
         "spec.safety.recoveryTimeout",
         "spec.safety.canarySoak",
         "spec.prePull.timeout",
