@@ -19,13 +19,14 @@ from itertools import pairwise
 from typing import Final
 
 from hooks.rotation.model.blame import blame, returns_against_the_revision, witnesses_of
-from hooks.rotation.model.durations import ALWAYS, add_clamped
+from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, add_clamped
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.verdicts import Cause
-from hooks.rotation.policy.schedule import backoff, failure_pause
+from hooks.rotation.policy.schedule import backoff, backoff_steps, failure_pause
+from hooks.rotation.policy.windows import OpenTime
 
 type WindowOver = Callable[[datetime], datetime]
 """Returns the end of the window that is open at a time, or that time if none is open."""
@@ -73,11 +74,18 @@ def backoff_end(policy: Policy, claim: Claim) -> datetime:
     return add_clamped(claim.failed_at, backoff(policy, claim.retry_count))
 
 
-def wait_after_attempt(policy: Policy, window_over: WindowOver, claim: Claim) -> Wait:
-    """Return the back-off after the node's last failed attempt."""
-    if claim.state is not ClaimState.FAILED or not isinstance(claim.failed_at, datetime):
+def wait_after_attempt(
+    policy: Policy, open_time: OpenTime, window_over: WindowOver, claim: Claim
+) -> Wait:
+    """Return the back-off of a NodeClaim whose state is ``failed``."""
+    if not isinstance(claim.failed_at, datetime):
         return NO_WAIT
-    until = backoff_end(policy, claim)
+    # A back-off that outlasts the window of the failure would waste the rest of that window. The longest of
+    # the earlier back-offs that ends in it applies instead.
+    retries = [add_clamped(claim.failed_at, step) for step in backoff_steps(policy)]
+    windows = open_time.between(claim.failed_at, add_clamped(claim.failed_at, SECOND))
+    in_time = (retry for window in windows for retry in retries if retry < window.end)
+    until = min(backoff_end(policy, claim), max(in_time, default=NEVER))
     # Consolidation may have put the Pods back, so each retry would disrupt them twice more.
     if claim.moved_in_vain:
         until = max(until, window_over(claim.failed_at))

@@ -307,3 +307,27 @@ def test_capacity_that_returns_in_the_last_window_saves_the_node() -> None:
     note = missed.get("note") or missed["message"]
     assert "has 1 usable window(s) left" in note
     assert "Reason: RotationFailed" in note
+
+
+def test_a_retry_whose_whole_back_off_would_miss_the_window_starts_in_it() -> None:
+    with DirectStage("w") as stage:
+        world = World(stage, "w0", Shape(stateful=0, stateless=1, lifetime="336h"))
+        world.create()
+        world.register_after("24h")
+        (old,), opens = world.claims(), stage.now().replace(second=0, microsecond=0) + MINUTE
+        surge = {"readyTimeout": "5m", "retryBackoff": "10m"}
+        windows = [window(opens, 75)]
+        stage.api.apply_objects(
+            policy(world.name, surge=surge, maintenanceWindows=windows, ageThreshold="1s")
+        )
+        failing = foresee(stage, Assumptions(80 * MINUTE, failure_rate=1))
+        stage.pause(80 * 60)
+        marks = (
+            c.object["metadata"].get("annotations") or {} for c in stage.changes if c.name == old
+        )
+        attempts = sorted({each[names.STARTED_AT] for each in marks if names.STARTED_AT in each})
+    # The third attempt fails in minute 45. Its whole back-off of 40 minutes would end after the window.
+    expected = [stamp(opens + minutes * MINUTE)[:16] for minutes in (0, 15, 40, 65)]
+    assert [each[:16] for each in attempts] == expected
+    foreseen = [stamp(attempt.start) for life in failing.lives for attempt in life.attempts]
+    assert [each[:16] for each in foreseen] == expected

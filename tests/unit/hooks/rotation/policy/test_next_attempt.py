@@ -8,8 +8,8 @@ import pytest
 from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.records import Revision
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.urgent import UrgentRequest
@@ -161,3 +161,40 @@ def test_a_request_counts_as_the_window_only_of_a_later_return(
     )
     until = timetable.next_attempt(NODE).until
     assert (until >= request.until) is counts
+
+
+def retry_after(failed: timedelta, count: int, policy: Policy = POLICY) -> timedelta:
+    """Return the wait after the ``count``-th failure, which is ``failed`` after Monday's window opens."""
+    at = opens(0) + failed
+    claim = replace(NODE, state=ClaimState.FAILED, failed_at=at, retry_count=count)
+    return Timetable(policy, Pool("api"), MONDAY).next_attempt(claim).until - at
+
+
+@pytest.mark.parametrize(
+    ("failed", "count", "wait"),
+    [
+        pytest.param(15, 3, 120, id="the whole back-off fits"),
+        pytest.param(15, 1, 30, id="a longer one would fit too"),
+        pytest.param(15, 4, 120, id="half of it fits"),
+        pytest.param(135, 3, 60, id="the third failure of a window"),
+        pytest.param(120, 3, 60, id="no attempt starts as the window closes"),
+        pytest.param(209, 9, 30, id="only retryBackoff fits"),
+        pytest.param(210, 3, 120, id="not even retryBackoff fits"),
+        pytest.param(245, 4, 240, id="the attempt has outlasted the window"),
+        pytest.param(-45, 4, 240, id="the failure was before the window"),
+    ],
+)
+def test_a_back_off_is_halved_until_the_retry_is_in_the_window_of_the_failure(
+    failed: int, count: int, wait: int
+) -> None:
+    assert retry_after(failed * MINUTE, count) == wait * MINUTE
+
+
+def test_an_exclusion_ends_the_window_in_which_a_retry_must_start() -> None:
+    policy = replace(POLICY, exclusions=(Exclusion(opens(0) + HOUR, opens(1)),))
+    assert retry_after(15 * MINUTE, 3, policy) == 30 * MINUTE
+
+
+def test_windows_that_never_close_shorten_no_back_off() -> None:
+    policy = replace(POLICY, windows=(Window("UTC", frozenset(range(7)), 0, 1440),))
+    assert retry_after(22 * HOUR, 4, policy) == 4 * HOUR
