@@ -1,5 +1,7 @@
 """Checks that Pods move to another NodePool only if the policy selects it, or their own cannot serve."""
 
+from fractions import Fraction
+
 from noderotation.simulator.verdict.capacity import parse_amount
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Object
@@ -44,10 +46,14 @@ def _may_leave(world: World, pool: str, name: str) -> bool:
     limits = world["NodePool"].get(("", pool), {}).get("spec", {}).get("limits", {})
     claims = [*of_pool(world, "NodeClaim", pool), claim]
     return any(
-        sum(parse_amount(_capacity(each).get(resource, 0)) for each in claims) > parse_amount(limit)
+        sum(_size(each, resource) for each in claims) > parse_amount(limit)
         for resource, limit in limits.items()
     )
 
 
-def _capacity(claim: Object) -> Object:
-    return {"nodes": 1, **claim.get("status", {}).get("capacity", {})}
+def _size(claim: Object, resource: str) -> Fraction:
+    if resource == "nodes":
+        return Fraction(1)
+    # KWOK reports the requests as the capacity, so the allocatable can be more.
+    parts = (claim.get("status", {}).get(part, {}) for part in ("capacity", "allocatable"))
+    return max(parse_amount(each.get(resource, 0)) for each in parts)

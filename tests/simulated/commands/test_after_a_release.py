@@ -19,7 +19,7 @@ from tests.support.scenarios.policies import stamp
 from tests.support.twin.apps import App
 from tests.support.twin.clusters import HOUR, MINUTE, Cluster
 from tests.support.twin.playing import TwinStage, play
-from tests.support.twin.situations import recommended
+from tests.support.twin.situations import minimal
 
 RELEASED = FailedWorkload("web", workload=Workload("shop", "Deployment", "web"))
 KEPT = Return("api-1", "n1", THEN, failures=(RELEASED,), superseded=True)
@@ -70,7 +70,7 @@ def test_status_names_the_release_and_resume_causes_no_outage() -> None:
         statuses.append(stage.command_at_once("status", f"--at={stamp(stage.now())}").output)
         assert stage.command_at_once("resume", "twin").status == 0
 
-    cluster = recommended(
+    cluster = minimal(
         service("app"),
         BAD_IMAGE,
         release("app", "Deployment", "1s", HOUR + 2 * MINUTE),

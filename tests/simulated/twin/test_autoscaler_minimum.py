@@ -12,7 +12,7 @@ from tests.support.twin.apps import App
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
 from tests.support.twin.moving_situations import named
 from tests.support.twin.playing import play
-from tests.support.twin.situations import judged, recommended
+from tests.support.twin.situations import judged, minimal
 from tests.support.twin.timeline import is_serving
 
 pytestmark = pytest.mark.long
@@ -24,7 +24,7 @@ STATEFUL_SHOP = named("web", moving.shop, pdb=moving.AT_MINIMUM, kind="StatefulS
 
 
 def test_the_nodes_are_patched_in_two_windows_and_two_pods_are_always_ready() -> None:
-    run = judged(recommended(SHOP, NEW_IMAGE, until=3 * DAY + 5 * HOUR))
+    run = judged(minimal(SHOP, NEW_IMAGE, until=3 * DAY + 5 * HOUR))
     claims = run.before("NodeClaim", run.cluster.end)
     assert claims
     assert not any(is_true(claim, "Drifted") for claim in claims)
@@ -46,7 +46,7 @@ def test_status_and_plan_name_the_pdb_and_the_missed_window(app: Arrival, safety
 
     noon = 3 * DAY + 12 * HOUR
     readings = (Arrival("reader", read, after) for after in (noon, noon + 11 * HOUR))
-    play(recommended(app, NEW_IMAGE, *readings, until=noon + 11 * HOUR + MINUTE, safety=safety))
+    play(minimal(app, NEW_IMAGE, *readings, until=noon + 11 * HOUR + MINUTE, safety=safety))
     assert len(printed) == 4
     for text in printed.values():
         assert re.search(

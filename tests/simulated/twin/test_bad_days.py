@@ -17,16 +17,13 @@ from tests.support.twin.clusters import (
     MONDAY,
     Arrival,
     Cluster,
-    Group,
     Setup,
 )
-from tests.support.twin.drawing import draw_still_cluster
 from tests.support.twin.finishing_rules import hours_to_patch_movable_nodes
 from tests.support.twin.measures import outages
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NEVER, app, singles
+from tests.support.twin.situations import NEVER, NO_SOAK, app, singles
 from tests.support.twin.timeline import Command, Timeline, is_serving, is_work
-from tests.support.twin.variants import Variant
 from tests.support.twin.verdict import (
     breaches,
     nodes_lost_to_bad_nodes,
@@ -42,18 +39,11 @@ LOAD = MONDAY + 3 * DAY + 9 * HOUR
 
 
 def cluster_of(*arrivals: Arrival, until: timedelta = DAY + 6 * HOUR, **spec: object) -> Cluster:
-    cluster = Variant(recommended=True).applied_to(Cluster(arrivals, until, days=EVERY_DAY))
-    return replace(cluster, features=cluster.features | spec)
+    return Cluster(arrivals, until, days=EVERY_DAY, features=spec).with_default_installation()
 
 
 def broken_rules(run: Timeline) -> set[str]:
     return {each.partition(":")[0] for each in breaches(run, run)}
-
-
-def test_half_of_the_incident_clusters_have_the_administrator_who_follows_status() -> None:
-    following = [seed for seed in range(1, 161) if draw_still_cluster(seed).follows_status]
-    assert {draw_still_cluster(seed).group for seed in following} == {Group.STILL_INCIDENTS}
-    assert len(following) == 40
 
 
 def test_the_administrator_who_follows_status_deletes_no_node_unasked() -> None:
@@ -102,7 +92,7 @@ def test_only_an_image_that_no_soak_could_reveal_may_cost_several_nodes() -> Non
 
     def lost(incident: Arrival) -> tuple[int, int]:
         apps = (each._replace(after=each.after - 8 * HOUR) for each in singles(2))
-        cluster = cluster_of(*apps, incident, until=LOAD - MONDAY + MINUTE, drift={})
+        cluster = cluster_of(*apps, incident, until=LOAD - MONDAY + MINUTE, drift=NO_SOAK)
         run = play(cluster)
         assert len(run.bad_nodes) == 2
         without_a_soak = len(nodes_lost_to_bad_nodes(run))
@@ -123,7 +113,7 @@ def test_one_replica_fails_on_a_good_image() -> None:
 def test_a_rotation_outside_the_windows_must_repair_a_node_that_the_twin_knows_to_be_bad() -> None:
     image = app(incidents.bad_image, DAY, repair=8 * HOUR)
     # Without that field, no dead Pod is evicted by day.
-    features = {"strategy": "Surge", "drift": {"repairOutsideWindows": False}}
+    features = {"strategy": "Surge", "drift": NO_SOAK | {"repairOutsideWindows": False}}
     run = play(cluster_of(*singles(1), image, until=DAY + 11 * HOUR, **features))
     assert unrequested_starts_outside_windows(run)
     assert broken_rules(run) == set()

@@ -10,7 +10,6 @@ from tests.support.twin.clusters import DAY, HOUR, MINUTE, Cluster, Setup
 from tests.support.twin.measures import OUTAGE, ROTATED
 from tests.support.twin.playing import play
 from tests.support.twin.situations import app, counts
-from tests.support.twin.variants import Variant
 
 MEASUREMENTS = (ROOT / "tests/simulated/twin/README.md").read_text()
 
@@ -28,7 +27,7 @@ def test_the_documented_outage_of_a_consolidation(kind: str, stays_up: bool) -> 
         app(catalogue.single, 9 * HOUR + 10 * MINUTE, cpu="1000m", kind=kind),
     ]
     cluster = Cluster(arrivals, duration=DAY).with_default_consolidation()
-    cluster = Variant(recommended=True, max_age=True).applied_to(cluster)
+    cluster = cluster.with_default_installation()
     seconds = []
     for setup in (Setup.ALONE, Setup.TUNED, Setup.NODEROTATION):
         run = play(cluster, setup)

@@ -5,7 +5,6 @@ every night from 01:00 to 05:00.
 """
 
 from collections.abc import Callable
-from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 
@@ -17,13 +16,12 @@ from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.support.scenarios.stage import Object, Ran
 from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import App
-from tests.support.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
+from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
 from tests.support.twin.measures import OUTAGE, measure
 from tests.support.twin.pager import HALTED
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NEVER, app
+from tests.support.twin.situations import NEVER, NO_SOAK, app, minimal
 from tests.support.twin.timeline import OWN_ALARM, Timeline, is_serving, is_work, node_of, time_of
-from tests.support.twin.variants import Variant
 from tests.support.twin.verdict import breaches
 
 pytestmark = pytest.mark.long
@@ -36,10 +34,7 @@ NEW_IMAGE = app(incidents.new_image, 20 * HOUR)
 
 def run_of(*arrivals: Arrival, until: timedelta, soaks: bool = True) -> Timeline:
     webs = (Arrival(f"web-{n}", catalogue.web) for n in range(3))
-    cluster = Cluster((*webs, *arrivals), duration=until, lifetime=30 * DAY, days=EVERY_DAY)
-    cluster = Variant(recommended=True).applied_to(cluster).with_default_consolidation()
-    drift = {"soak": "20h"} if soaks else {}
-    return play(replace(cluster, features={**cluster.features, "drift": drift}))
+    return play(minimal(*webs, *arrivals, until=until, drift={} if soaks else NO_SOAK))
 
 
 def roll_back(it: App, image: str, results: list[Ran], *, deletes_pods: bool = False) -> None:

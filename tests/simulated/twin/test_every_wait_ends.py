@@ -21,7 +21,6 @@ from tests.support.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Ar
 from tests.support.twin.passing_faults import FAULTS
 from tests.support.twin.playing import play
 from tests.support.twin.timeline import DO_NOT_DISRUPT, OWN_ALARM, is_serving, is_work
-from tests.support.twin.variants import Variant
 
 _FIRST, _, _LAST = os.environ.get("NODEROTATION_SEEDS", f"1-{sized(6, soak=200)}").partition("-")
 SEEDS = range(int(_FIRST), int(_LAST or _FIRST) + 1)
@@ -52,9 +51,7 @@ def draw(seed: int) -> Cluster:
         lifetime=90 * DAY,
         days=lot.choice((EVERY_DAY, ("Mon", "Wed", "Fri"), ("Wed", "Sat"))),
     )
-    cluster = Variant(recommended=True, max_age=True).applied_to(
-        cluster.with_default_consolidation()
-    )
+    cluster = cluster.with_default_installation().with_default_consolidation()
     return replace(cluster, duration=_bound(cluster, stop))
 
 

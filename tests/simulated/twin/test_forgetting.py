@@ -12,11 +12,13 @@ from hooks.sync.nodepool import NodePoolSync
 from tests.support.sizes import sized
 from tests.support.twin.apps import App
 from tests.support.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, Arrival, Cluster
-from tests.support.twin.drawing import draw_still_cluster, is_large
+from tests.support.twin.drawing import draw_cluster
 from tests.support.twin.playing import play
 from tests.support.twin.timeline import Timeline
 
-_SMALL_SAMPLE = [seed for seed in range(1, 13) if not is_large(seed)]
+_SMALL_SAMPLE = [1, 4, 12, 16, 17, 20, 28, 33]
+"""Small clusters with a fixed load."""
+_ALL_STILL = [n for n in range(1, 301) if not draw_cluster(n).spot_pools]
 _LONGEST_DELAY = 10 * MINUTE
 """The server remembers for a minute why a node is skipped (docs/reference/safety.md#nodes-that-are-skipped).
 
@@ -72,9 +74,9 @@ def _same_without_memory(cluster: Cluster) -> Timeline:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", sized(_SMALL_SAMPLE, soak=list(range(1, 101))))
+@pytest.mark.parametrize("seed", sized(_SMALL_SAMPLE, soak=_ALL_STILL))
 def test_a_server_that_forgets_everything_has_the_same_drains_and_expiries(seed: int) -> None:
-    _same_without_memory(draw_still_cluster(seed))
+    _same_without_memory(draw_cluster(seed))
 
 
 def _database_with_nightly_backup(app: App) -> None:

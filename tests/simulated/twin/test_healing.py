@@ -41,7 +41,7 @@ from tests.support.twin.moving_situations import (
     unready_pods,
 )
 from tests.support.twin.playing import play
-from tests.support.twin.situations import recommended
+from tests.support.twin.situations import NO_DETACH, minimal
 from tests.support.twin.timeline import DO_NOT_DISRUPT, Timeline, is_serving, node_of
 from tests.support.twin.verdict import (
     breaches,
@@ -90,7 +90,7 @@ def test_dead_pods_that_a_pdb_keeps_get_their_nodes_rotated_and_the_reason_is_sh
     readings = (status.read(PINNED + MINUTE), draining.read(PINNED + 10 * MINUTE))
     incident = (bad_image(DAWN), image(PINNED), *readings)
     apps = shops(2, pdb="IfHealthyBudget")
-    run = play(moving_cluster(*apps, *incident, until=PINNED + 2 * HOUR, safety={}))
+    run = play(moving_cluster(*apps, *incident, until=PINNED + 2 * HOUR, safety=NO_DETACH))
     assert unready_pods(run, PINNED + 90 * MINUTE) == []
     planned = run.messages("RepairPlanned")
     for attempt in unrequested_starts_outside_windows(run):
@@ -106,7 +106,7 @@ def test_dead_pods_that_a_pdb_keeps_get_their_nodes_rotated_and_the_reason_is_sh
 
 def packed(*arrivals: Arrival, until: timedelta) -> Cluster:
     """Return a cluster in which Karpenter's consolidation moves no Pod."""
-    return replace(recommended(*arrivals, until=until), consolidation="WhenEmpty")
+    return replace(minimal(*arrivals, until=until), consolidation="WhenEmpty")
 
 
 @pytest.mark.slow
@@ -164,7 +164,7 @@ def always_pulls(app: App) -> None:
 
 
 def after_the_rollout(*arrivals: Arrival) -> Cluster:
-    return recommended(image(16 * HOUR, BAD), *arrivals, until=FAILS + 5 * HOUR)
+    return minimal(image(16 * HOUR, BAD), *arrivals, until=FAILS + 5 * HOUR)
 
 
 PIN = image(FAILS + 30 * MINUTE)
@@ -344,7 +344,7 @@ def test_a_node_reopens_if_the_workload_fails_elsewhere_too() -> None:
     status = Status()
     sick = Arrival("dev", partial(moving.orphaned, after=6 * HOUR))
     arrivals = (*DATABASES, sick, image(GOOD_IMAGE, "new"), status.read(GOOD_IMAGE + HOUR))
-    run = play(recommended(*arrivals, until=DAY + 22 * HOUR), exact=True)
+    run = play(minimal(*arrivals, until=DAY + 22 * HOUR), exact=True)
     assert len(closed_nodes(run, GOOD_IMAGE + 10 * MINUTE)) == 1
     assert closed_nodes(run, GOOD_IMAGE + 20 * MINUTE) == []
     assert evicted_apps(run) == ["dev"]
@@ -374,7 +374,7 @@ def test_a_slow_pod_that_lands_on_a_drifted_node_is_not_restarted() -> None:
     slow = named("slow", catalogue.slow, replicas=1, cpu=SMALL)
     restart = named("restart", replace_pods, GOOD_IMAGE + HOUR, apps=["slow"])
     arrivals = (*DATABASES[:1], slow, image(GOOD_IMAGE, "new"), restart)
-    run = play(recommended(*arrivals, until=GOOD_IMAGE + 2 * HOUR), exact=True)
+    run = play(minimal(*arrivals, until=GOOD_IMAGE + 2 * HOUR), exact=True)
     assert evicted_apps(run) == []
     assert time_down(run, "slow") < 26 * MINUTE
 
@@ -420,7 +420,7 @@ def test_a_moved_pod_that_lands_on_another_bad_node_is_moved_again(key: str, val
     filler = named("filler", catalogue.single, 13 * HOUR, cpu="3")
     fault = named("fault", lose_the_sandbox_image, 20 * HOUR, key=key, value=value)
     arrivals = (filler, database()._replace(after=13 * HOUR + 5 * MINUTE), named("roomy", roomy))
-    run = play(recommended(*arrivals, fault, image(21 * HOUR, "fixed"), until=WINDOW + 4 * HOUR))
+    run = play(minimal(*arrivals, fault, image(21 * HOUR, "fixed"), until=WINDOW + 4 * HOUR))
     assert timedelta(minutes=15) < time_down(run, DATABASE) < 30 * MINUTE
     assert evicted_apps(run) == [DATABASE]
     assert not any(move.returned for move in run.moves)
@@ -448,7 +448,7 @@ def test_clients_that_die_during_their_databases_move_leave_its_way_back_open() 
     )
     keep = Arrival("keep", partial(keep_nodes, apps=[each.name for each in clients]), 16 * HOUR)
     arrivals = (database(cpu="2500m"), *clients, coupling, keep, bad_image(17 * HOUR))
-    run = play(recommended(*arrivals, until=WINDOW + 3 * HOUR))
+    run = play(minimal(*arrivals, until=WINDOW + 3 * HOUR))
     assert run.moves[0].returned
     assert time_down(run, DATABASE) < 17 * MINUTE
     assert evicted_apps(run) == []
@@ -494,7 +494,7 @@ def test_a_dead_pod_that_has_nowhere_to_go_is_evicted_once() -> None:
 
     sick = Arrival("dev", partial(moving.orphaned, after=6 * HOUR))
     arrivals = (*DATABASES, sick, Arrival("limit", limit, 20 * HOUR), image(GOOD_IMAGE, "new"))
-    run = play(recommended(*arrivals, until=GOOD_IMAGE + 6 * HOUR))
+    run = play(minimal(*arrivals, until=GOOD_IMAGE + 6 * HOUR))
     assert evicted_apps(run) == ["dev"]
     assert closed_nodes(run, GOOD_IMAGE + 10 * MINUTE) == []
 
@@ -511,7 +511,7 @@ def test_nodes_that_are_drifted_from_their_launch_cause_no_series_of_evictions()
 
     sick = Arrival("dev", partial(moving.orphaned, after=6 * HOUR))
     arrivals = (*DATABASES[:1], sick, Arrival("loop", drift_every_node, GOOD_IMAGE))
-    run = play(recommended(*arrivals, until=GOOD_IMAGE + 8 * HOUR))
+    run = play(minimal(*arrivals, until=GOOD_IMAGE + 8 * HOUR))
     assert 1 <= len(evicted_apps(run)) <= 2
 
 
@@ -520,7 +520,7 @@ def test_nodes_that_are_drifted_from_their_launch_cause_no_series_of_evictions()
 
 def test_an_app_that_is_short_but_never_down_lacks_pod_hours() -> None:
     hangs = named("hang", hang_most, 20 * HOUR, name="six")
-    run = play(recommended(SIX, hangs, until=22 * HOUR), Setup.ALONE)
+    run = play(minimal(SIX, hangs, until=22 * HOUR), Setup.ALONE)
     assert time_down(run, "six") == timedelta(0)
     assert missing_pod_hours(run)["six"] == pytest.approx(5 * 2, abs=0.1)
 
@@ -536,7 +536,7 @@ def test_the_verdict_notices_the_eviction_of_a_pod_that_is_not_dead(
     restart = named("restart", replace_pods, GOOD_IMAGE + HOUR, apps=["slow"])
     arrivals = (DATABASES[0], named("slow", catalogue.slow, replicas=1, cpu=SMALL), restart)
     run = play(
-        recommended(*arrivals, image(GOOD_IMAGE, "new"), until=GOOD_IMAGE + 2 * HOUR), exact=True
+        minimal(*arrivals, image(GOOD_IMAGE, "new"), until=GOOD_IMAGE + 2 * HOUR), exact=True
     )
     assert any(each.startswith("dead: ") for each in breaches(run, run))
 

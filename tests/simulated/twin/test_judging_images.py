@@ -36,7 +36,7 @@ from tests.support.twin.moving_situations import (
 )
 from tests.support.twin.node_faults import kill_node
 from tests.support.twin.playing import play
-from tests.support.twin.situations import recommended, singles
+from tests.support.twin.situations import NO_SOAK, minimal, singles
 from tests.support.twin.timeline import Timeline, is_service, is_serving, node_of
 from tests.support.twin.verdict import breaches
 
@@ -100,7 +100,7 @@ def test_pulls_that_fail_on_new_nodes_name_both_the_registry_and_the_image(is_ou
 
 
 def test_a_policy_without_a_soak_watches_the_scale_up_too() -> None:
-    cluster = moving_cluster(*shops(3), bad_image(DAWN), until=SCALE_UP + HOUR, drift={})
+    cluster = moving_cluster(*shops(3), bad_image(DAWN), until=SCALE_UP + HOUR, drift=NO_SOAK)
     assert [page.alert for page in our_pages(play(cluster))] == ["NodeRotationHalted"]
 
 
@@ -144,7 +144,7 @@ def test_successors_that_never_join_make_the_image_suspect_before_the_morning(fi
         image(DAWN, fix),
         after.read(DAWN + 20 * MINUTE),
     )
-    run = play(recommended(*arrivals, until=2 * DAY + 3 * HOUR))
+    run = play(minimal(*arrivals, until=2 * DAY + 3 * HOUR))
     (page,) = our_pages(run)
     assert page.at - MONDAY < TUESDAY + 3 * HOUR
     assert before.step["action"] == "PinImage"
@@ -165,7 +165,7 @@ def test_one_machine_that_fails_to_boot_makes_no_image_suspect() -> None:
         app.after(10 * MINUTE, partial(app.api.patch, "KWOKNodeClass", POOL, delay))
 
     flaw = Arrival("flaw", lose_the_next_machine, TUESDAY + 55 * MINUTE)
-    run = play(recommended(*singles(2), image(AFTERNOON, "good"), flaw, until=DAWN), exact=True)
+    run = play(minimal(*singles(2), image(AFTERNOON, "good"), flaw, until=DAWN), exact=True)
     assert run.messages("RotationFailed")
     assert our_pages(run) == []
     assert any(drain.rotated for drain in run.drains)
@@ -208,7 +208,7 @@ def test_a_lost_dependency_during_the_soak_is_only_a_warning(
     """With a healthy app on the new node, all dead Pods are evicted from the old nodes."""
     outage = named("outage", hang_by_image, NOON, lag=lag, lasts=lasts, spared=spared)
     arrivals = (*SMALL_APPS, image(AFTERNOON, "new"), outage)
-    run = play(recommended(*arrivals, until=NOON + lasts + HOUR))
+    run = play(minimal(*arrivals, until=NOON + lasts + HOUR))
     assert run.messages("MovedPodsFailing")
     assert halted_at(run) == []
     assert our_pages(run) == []
@@ -218,7 +218,7 @@ def test_a_lost_dependency_during_the_soak_is_only_a_warning(
 @pytest.mark.slow
 def test_a_halt_over_a_long_outage_of_all_nodes_ends_with_the_outage() -> None:
     outage = named("outage", hang_by_image, NOON, lag=timedelta(0), lasts=2 * HOUR)
-    run = play(recommended(*SMALL_APPS, image(AFTERNOON, "new"), outage, until=NOON + 5 * HOUR))
+    run = play(minimal(*SMALL_APPS, image(AFTERNOON, "new"), outage, until=NOON + 5 * HOUR))
     assert all(at >= NOON + HOUR for at in halted_at(run))
     assert not run.is_halted(run.cluster.end)
 
@@ -232,7 +232,7 @@ def test_a_bad_image_that_takes_its_clients_down_still_halts(lag: timedelta) -> 
 
     failure = (late_fault(NOON, of="new"), Arrival("clients", hang_the_clients, NOON + lag))
     arrivals = (*SMALL_APPS, image(AFTERNOON, "new"), *failure)
-    run = play(recommended(*arrivals, until=NOON + 2 * HOUR), exact=True)
+    run = play(minimal(*arrivals, until=NOON + 2 * HOUR), exact=True)
     (halted,) = halted_at(run)
     assert halted <= NOON + HOUR + 2 * MINUTE
     assert "Pin the image 'first'" in our_pages(run)[0].text
@@ -278,7 +278,7 @@ def test_an_untidy_app_on_launched_nodes_is_no_witness(tenant: partial[None]) ->
 
     interruption = Arrival("interruption", interrupt_the_newest_nodes, 2 * DAY + 10 * HOUR)
     arrivals = (Arrival("tenant", tenant), image(2 * DAY + 9 * HOUR, "new"), interruption)
-    run = play(recommended(*arrivals, until=2 * DAY + 12 * HOUR))
+    run = play(minimal(*arrivals, until=2 * DAY + 12 * HOUR))
     assert halted_at(run) == []
 
 
@@ -292,7 +292,7 @@ def test_a_changed_security_group_soaks_on_one_node_first() -> None:
             app.annotate(claim, PROVIDER_DRIFT, "SecurityGroupDrift")
 
     change = Arrival("change", change_the_security_group, 2 * DAY + 14 * HOUR)
-    run = play(recommended(*singles(6), change, until=4 * DAY + 6 * HOUR))
+    run = play(minimal(*singles(6), change, until=4 * DAY + 6 * HOUR))
     nights = [(drain.at - MONDAY).days for drain in run.drains if drain.rotated]
     assert nights == [3, 4, 4, 4, 4, 4]
 
@@ -308,7 +308,7 @@ def test_nodes_that_die_soon_after_the_canary_cost_one_node(after: timedelta) ->
         app.watch("Node", "ADDED", doom)
 
     arrivals = (*singles(4, LARGE), Arrival("image", let_new_nodes_die, AFTERNOON))
-    run = play(recommended(*arrivals, until=TUESDAY + 2 * HOUR, drift={}), exact=True)
+    run = play(minimal(*arrivals, until=TUESDAY + 2 * HOUR, drift=NO_SOAK), exact=True)
     assert sum(drain.rotated for drain in run.drains) == 1
     assert run.is_halted(run.cluster.end)
 
@@ -327,7 +327,7 @@ def test_a_night_without_a_rotation_costs_no_more_than_with_stock_karpenter() ->
     apps = [
         Arrival(f"app-{n}", (stay, leave_at_night)[n % 2], (840 + 2 * n) * MINUTE) for n in range(8)
     ]
-    cluster = recommended(*apps, until=TUESDAY + 8 * HOUR)
+    cluster = minimal(*apps, until=TUESDAY + 8 * HOUR)
     ours, stock = (measure(play(cluster, setup)) for setup in (Setup.NODEROTATION, Setup.ALONE))
     assert ours[NODE_HOURS] <= stock[NODE_HOURS]
 

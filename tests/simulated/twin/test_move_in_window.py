@@ -1,4 +1,4 @@
-"""Pods with ``do-not-disrupt`` and ``move-in-window`` in the recommended set-up, with consolidation."""
+"""Pods with ``do-not-disrupt`` and ``move-in-window`` in the minimal policy, with consolidation."""
 
 from functools import partial
 
@@ -8,7 +8,7 @@ from tests.support.twin import incidents
 from tests.support.twin.apps import LARGE, App
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
 from tests.support.twin.playing import play
-from tests.support.twin.situations import app, judged, recommended
+from tests.support.twin.situations import app, judged, minimal
 from tests.support.twin.timeline import DO_NOT_DISRUPT, MOVE_IN_WINDOW
 from tests.support.twin.weak_images import LOAD, PINNED, dead_pods, last_outages, weekend
 
@@ -24,7 +24,7 @@ def test_a_new_image_reaches_the_pods_at_night_and_breaks_no_rule() -> None:
         Arrival(kind.lower(), partial(protected_by_day, kind=kind))
         for kind in ("StatefulSet", "Deployment")
     )
-    run = judged(recommended(*workloads, app(incidents.new_image, 20 * HOUR), until=4 * DAY))
+    run = judged(minimal(*workloads, app(incidents.new_image, 20 * HOUR), until=4 * DAY))
     assert {stop.app for stop in run.stops} == {"statefulset", "deployment"}
     assert all(HOUR <= (stop.at - MONDAY) % DAY < 5 * HOUR for stop in run.stops)
 

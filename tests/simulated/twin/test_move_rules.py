@@ -1,25 +1,23 @@
 """Shows that the twin test sees the evictions of the MoveFirst strategy, and notices harm from them."""
 
 from dataclasses import replace
-from datetime import timedelta
 from functools import partial
 
 import pytest
 
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from tests.support.seed_settings import SURGE_ONLY, surge_only
 from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import App
 from tests.support.twin.clusters import (
     DAY,
     EVERY_DAY,
     HOUR,
-    MINUTE,
     MONDAY,
     Arrival,
     Cluster,
     Setup,
 )
-from tests.support.twin.drawing import draw_cluster
 from tests.support.twin.measures import (
     EVICTIONS,
     RETURNS,
@@ -31,14 +29,15 @@ from tests.support.twin.move_rules import limit_of, long_outages_after_evictions
 from tests.support.twin.playing import play
 from tests.support.twin.situations import NEVER, app, counts, judged
 from tests.support.twin.timeline import Cause, Timeline
-from tests.support.twin.variants import Variant
 
 pytestmark = pytest.mark.long
 THURSDAY = 3 * DAY
 DATABASE = Arrival("database", partial(catalogue.single, kind="StatefulSet"))
-SURGE = Cluster([DATABASE], duration=THURSDAY + 6 * HOUR, lifetime=4 * DAY, days=EVERY_DAY)
+SURGE = Cluster(
+    [DATABASE], duration=THURSDAY + 6 * HOUR, lifetime=4 * DAY, days=EVERY_DAY, features=SURGE_ONLY
+)
 """The node is rotated on Thursday at 01:00, and would expire on Friday at 14:00."""
-MOVE_FIRST = Variant(move_first=True).applied_to(SURGE)
+MOVE_FIRST = replace(SURGE, features=surge_only({"strategy": "MoveFirst"}), graceful_drain=True)
 
 
 def causes(run: Timeline) -> list[Cause]:
@@ -96,7 +95,7 @@ def test_a_pod_may_be_taken_for_one_with_a_lock_only_on_its_last_chance() -> Non
     run = judged(replace(MOVE_FIRST, arrivals=arrivals, duration=MOVE_FIRST.duration + DAY))
     (outage,) = long_outages(run)
     assert limit_of(run, outage)
-    run.cluster = replace(run.cluster, reserve=DAY)
+    run.cluster = replace(run.cluster, lifetime=5 * DAY)
     assert limit_of(run, outage) is None
 
 
@@ -124,22 +123,6 @@ def test_the_return_of_a_slow_pod_is_needless_unless_its_start_takes_a_whole_win
     run = play(replace(MOVE_FIRST, arrivals=[app(slower_than_last_time)]))
     assert counts(run, RETURNS) == (1,)
     assert len(list(needless_returns(run))) == needless
-
-
-@pytest.mark.slow
-def test_a_reserve_postpones_only_the_expiry_of_the_run_with_noderotation() -> None:
-    arrivals = [app(catalogue.local_volume), DATABASE._replace(after=14 * HOUR + 10 * MINUTE)]
-    cluster = Variant(reserve_days=2).applied_to(
-        replace(SURGE, arrivals=arrivals, duration=5 * DAY)
-    )
-    for setup, lifetime in ((Setup.NODEROTATION, 6 * DAY), (Setup.ALONE, 4 * DAY)):
-        first_expiry = min(drain.at for drain in play(cluster, setup).drains if drain.expired)
-        assert timedelta(0) <= first_expiry - (MONDAY + 14 * HOUR + lifetime) < MINUTE
-
-
-def test_without_forced_settings_a_seed_keeps_its_cluster() -> None:
-    cluster = draw_cluster(2)
-    assert Variant().applied_to(cluster) is cluster
 
 
 @pytest.mark.slow

@@ -14,7 +14,7 @@ from tests.support.twin.measures import outages
 from tests.support.twin.moving_situations import evicted_apps
 from tests.support.twin.pager import HALTED, RETURNED, WORKLOAD_DOWN
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NEVER, app, recommended
+from tests.support.twin.situations import NEVER, NO_DETACH, NO_SOAK, app, minimal
 from tests.support.twin.timeline import OWN_ALARM, Page, Timeline
 from tests.support.twin.weak_images import (
     MIXED,
@@ -51,7 +51,7 @@ def unattended(cluster: Cluster) -> Timeline:
 
 def test_returns_on_several_nodes_and_nights_page_once() -> None:
     pinned = 3 * DAY + 9 * HOUR
-    cluster = recommended(*WEBS, BAD_IMAGE, app(set_image, pinned), until=pinned + HOUR)
+    cluster = minimal(*WEBS, BAD_IMAGE, app(set_image, pinned), until=pinned + HOUR)
     run = unattended(cluster)
     assert len(run.messages("MoveReturned")) > 1
     (page,) = pages_of(run)
@@ -63,7 +63,6 @@ def test_returns_on_several_nodes_and_nights_page_once() -> None:
 SHARING = MIXED[3:6]
 """Three small workloads on one node."""
 MORNING = DAY + 9 * HOUR
-NO_SOAK = {"repairOutsideWindows": True}
 
 
 UNDER_PDBS = each_of(3, catalogue.web)
@@ -78,7 +77,7 @@ def first_night(
 ) -> Cluster:
     """Return a cluster whose new image fails in its first night. The user sets ``image`` in the morning."""
     incident = (WEAK_IMAGE, app(fail_under_load, load), app(set_image, MORNING, image=image))
-    return recommended(*workloads, *incident, until=MORNING + lasts, **features)
+    return minimal(*workloads, *incident, until=MORNING + lasts, **features)
 
 
 @pytest.mark.slow_except("in the soak", "Surge", "under PDBs, with detachPods")
@@ -94,7 +93,9 @@ def first_night(
             id="a newer image",
         ),
         pytest.param(first_night(*SINGLES, drift=NO_SOAK), 4, 0, id="a repair of many nodes"),
-        pytest.param(first_night(*UNDER_PDBS, drift=NO_SOAK, safety={}), 0, 4, id="under PDBs"),
+        pytest.param(
+            first_night(*UNDER_PDBS, drift=NO_SOAK, safety=NO_DETACH), 0, 4, id="under PDBs"
+        ),
         pytest.param(
             first_night(*UNDER_PDBS, drift=NO_SOAK), 0, 0, id="under PDBs, with detachPods"
         ),
@@ -121,7 +122,7 @@ def test_one_page_has_the_command_while_workloads_wait_for_a_window(*, is_halted
     load = app(fail_under_load, MORNING - HOUR, apps=victims)
     arrivals = (*SHARING, WEAK_IMAGE, load, app(set_image, MORNING))
     drift = NO_OPT_IN if is_halted else {}
-    run = play(recommended(*arrivals, until=2 * DAY + 2 * HOUR, drift=drift))
+    run = play(minimal(*arrivals, until=2 * DAY + 2 * HOUR, drift=drift))
     (page,) = pages_of(run)
     assert page.alert == (HALTED if is_halted else WORKLOAD_DOWN)
     assert page.at - MONDAY <= MORNING + 2 * SOON
@@ -146,7 +147,7 @@ def test_the_page_stays_while_a_pause_blocks_the_repair() -> None:
 def test_a_page_comes_when_a_pause_interrupts_the_repair() -> None:
     paused = MORNING + 2 * MINUTE
     # Their PDBs keep the dead Pods, so the nodes are rotated, which takes long enough to be interrupted.
-    cluster = first_night(*UNDER_PDBS, app(pause, paused), drift=NO_SOAK, safety={})
+    cluster = first_night(*UNDER_PDBS, app(pause, paused), drift=NO_SOAK, safety=NO_DETACH)
     first, second = pages_of(play(cluster))
     assert resolved_at(first) <= paused
     assert second.alert == WORKLOAD_DOWN
@@ -178,7 +179,7 @@ def test_a_tenants_open_page_does_not_hide_a_bad_image() -> None:
     tenant = app(catalogue.deleted_tag, repair=NEVER)
     images = (app(incidents.new_image, 20 * HOUR), app(set_image, 3 * DAY + 9 * HOUR, image="weak"))
     load = app(fail_under_load, 4 * DAY + HOUR)
-    cluster = recommended(*SHARING, tenant, *images, load, until=5 * DAY, strategy="Surge")
+    cluster = minimal(*SHARING, tenant, *images, load, until=5 * DAY, strategy="Surge")
     pages = pages_of(unattended(cluster))
     assert [(page.alert, page.resolved) for page in pages] == [
         (WORKLOAD_DOWN, None),

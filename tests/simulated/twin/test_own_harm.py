@@ -1,6 +1,6 @@
 """Situations in which a rule of noderotation could make a bad day worse.
 
-There is a window every night from 01:00 to 05:00, and the set-up is the recommended one.
+There is a window every night from 01:00 to 05:00, and the policy has no other setting.
 """
 
 from datetime import timedelta
@@ -14,7 +14,7 @@ from tests.support.twin.apps import App
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
 from tests.support.twin.measures import outages
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NEVER, app, recommended, singles
+from tests.support.twin.situations import NEVER, app, minimal, singles
 from tests.support.twin.timeline import Timeline
 
 pytestmark = pytest.mark.slow
@@ -34,7 +34,7 @@ def launches_after(run: Timeline, span: timedelta) -> int:
 @pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])
 @pytest.mark.parametrize("others", [0, 2], ids=["one app", "three apps"])
 def test_a_request_that_meets_a_bad_image_launches_few_nodes(strategy: str, others: int) -> None:
-    cluster = recommended(
+    cluster = minimal(
         *singles(others),
         app(catalogue.web),
         app(incidents.bad_image, DAY + 10 * HOUR, repair=NEVER),
@@ -74,7 +74,7 @@ def ordered_members(it: App, *, pdb: bool) -> None:
 def test_the_drift_deadline_forces_no_member_that_would_not_be_recreated(
     pdb: bool, on_last_chance: str
 ) -> None:
-    cluster = recommended(
+    cluster = minimal(
         app(catalogue.web, 13 * HOUR),
         app(ordered_members, pdb=pdb),
         app(incidents.new_image, 20 * HOUR),
@@ -92,7 +92,7 @@ def test_the_drift_deadline_forces_no_member_that_would_not_be_recreated(
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
 def test_a_request_is_the_last_chance_of_a_deployment_with_a_lock(others: int, kind: str) -> None:
     situation = partial(catalogue.single, kind=kind)
-    cluster = recommended(
+    cluster = minimal(
         *(Arrival(f"single-{n}", situation, 14 * HOUR + 10 * n * MINUTE) for n in range(others)),
         app(ordinary.locking, 14 * HOUR + 5 * MINUTE),
         app(incidents.new_image, DAY + 10 * HOUR),

@@ -23,7 +23,7 @@ from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Clus
 from tests.support.twin.measures import outages
 from tests.support.twin.moving_situations import evicted_apps
 from tests.support.twin.playing import play
-from tests.support.twin.situations import app, recommended
+from tests.support.twin.situations import app, minimal
 from tests.support.twin.timeline import OWN_ALARM, Timeline, is_service, is_serving
 from tests.support.twin.weak_images import (
     LOAD,
@@ -283,6 +283,6 @@ def bad_release(it: App) -> None:
 def test_a_tenants_failure_opens_no_window(tenant: Callable[[App], None], copies: int) -> None:
     tenants = (Arrival(f"tenant-{n}", tenant) for n in range(copies))
     images = (WEAK_IMAGE, app(set_image, NEXT_IMAGE, image="next"))
-    run = play(recommended(*WEBS[:1], *tenants, *images, until=NEXT_IMAGE + 3 * HOUR))
+    run = play(minimal(*WEBS[:1], *tenants, *images, until=NEXT_IMAGE + 3 * HOUR))
     assert starts(run, timedelta(0))
     assert starts_by_day(run) == []

@@ -4,25 +4,29 @@ from dataclasses import replace
 from math import inf
 from pathlib import Path
 
+import pytest
 from click.testing import CliRunner
 
 from tests.support.twin.__main__ import main
 from tests.support.twin.clusters import Group, Setup
-from tests.support.twin.measures import OUTAGE, OVER_MAX_AGE
+from tests.support.twin.measures import MISSING, NODE_HOURS, OUTAGE
 from tests.support.twin.report import (
     clusters_table,
+    costs_table,
     has_a_workload_worse_off,
     headlines,
     medians_table,
     sums_table,
 )
 from tests.support.twin.results import Result
-from tests.support.twin.standstill import ALL_PATCHED, COMMANDS, PAGES
+from tests.support.twin.standstill import ALL_PATCHED, COMMANDS, NEEDLESS_PAGES, PAGES
+from tests.support.twin.targets import missed_targets
 
 
 def result(seed: int, *hours: int, breaches: tuple[str, ...] = ()) -> Result:
     """Return a cluster whose only workload has so many hours of outage in the three runs."""
     seconds = {setup.value: 3600 * each for setup, each in zip(Setup, hours, strict=True)}
+    others = dict.fromkeys((PAGES, NEEDLESS_PAGES, COMMANDS, MISSING), 0)
     return Result(
         seed=seed,
         group=Group.INCIDENTS.value,
@@ -33,7 +37,7 @@ def result(seed: int, *hours: int, breaches: tuple[str, ...] = ()) -> Result:
         windows_a_week=2,
         default_consolidation=True,
         breaches=list(breaches),
-        measures={setup: {OUTAGE: each, PAGES: 0, COMMANDS: 0} for setup, each in seconds.items()},
+        measures={setup: {OUTAGE: each, **others} for setup, each in seconds.items()},
         harm={setup: {"web": {OUTAGE: each}} for setup, each in seconds.items()},
     )
 
@@ -61,15 +65,16 @@ def test_a_workload_is_compared_with_each_opponent() -> None:
 
 def test_the_headlines_name_the_seeds_behind_each_figure() -> None:
     troubled = replace(result(2, 2, 1, 1), follows_status=True, starts_outside_windows=3)
-    troubled.measures[Setup.NODEROTATION.value] |= {PAGES: 2, COMMANDS: 4, OVER_MAX_AGE: 1200}
+    troubled.measures[Setup.NODEROTATION.value] |= {PAGES: 2, COMMANDS: 4}
     nightly = replace(result(1, 0, 0, 0), windows_a_week=7, hours_to_patch=50)
-    assert list(headlines([nightly, replace(troubled, hours_to_patch=300)])) == [
+    assert list(headlines([nightly, replace(troubled, hours_to_patch=300, missed_page=True)])) == [
         "Rotations outside a window that no user requested: 3, in 1 of 2 clusters: [2]",
         "Healthy Pods that they stopped: 0, in 0 of 2 clusters: []",
         "Pages: 2, in 1 of 2 clusters: [2]",
         "Longest time to patch a movable node with nightly windows: 50.0 hours, in seed 1",
-        "Node-hours over maxAge: 1,200",
+        "The page for a bad image is missing, or over an hour late, in 1 of 1 clusters: [2]",
         "A workload is worse off than with Stock Karpenter in 1 of 2 clusters: [2]",
+        "Missing Pod-hours are over a tenth higher than with Stock Karpenter in 0 of 2 clusters: []",
         "A command is needed in 1 of 2 clusters: [2]",
         "Where the administrator does only what a page or status says:",
         "  A workload is worse off in 1 of 1 clusters: [2]",
@@ -87,3 +92,42 @@ def test_saved_results_are_judged_again_and_a_rerun_replaces_its_seed(tmp_path: 
     passed = CliRunner().invoke(main, [f"--read={first}", f"--read={rerun}"])
     assert passed.exit_code == 0
     assert "| Hours of outage | 0 | 1 | 1 |" in passed.output
+
+
+def compared(group: Group, **ours: float) -> Result:
+    """Return a cluster in which stock Karpenter lacks 10 Pod-hours, and uses 1,000 node-hours."""
+    found = replace(result(7, 0, 0, 0), group=group.value)
+    names = {"missing": MISSING, "nodes": NODE_HOURS, "pages": PAGES}
+    for measures in found.measures.values():
+        measures |= {MISSING: 10, NODE_HOURS: 1000}
+    found.measures[Setup.NODEROTATION.value] |= {names[key]: each for key, each in ours.items()}
+    return found
+
+
+@pytest.mark.parametrize(
+    ("cluster", "missed"),
+    [
+        (compared(Group.ORDINARY, nodes=1020), []),
+        (compared(Group.ORDINARY, nodes=1021), [NODE_HOURS]),
+        (compared(Group.STILL_ORDINARY, pages=1), [PAGES]),
+        (compared(Group.BAD_IMAGE, pages=1, nodes=1100), []),
+        (compared(Group.LISTED_BUDGETS, missing=10.1), [MISSING]),
+        (compared(Group.SURGE, missing=11), []),
+    ],
+)
+def test_the_minimal_policy_has_targets_in_each_group(cluster: Result, missed: list[str]) -> None:
+    assert [text.split(": ")[1] for text in missed_targets([cluster])] == missed
+
+
+def test_a_missed_target_fails_the_run(tmp_path: Path) -> None:
+    saved = tmp_path / "saved.jsonl"
+    saved.write_text(compared(Group.ORDINARY, missing=12).to_line())
+    ran = CliRunner().invoke(main, [f"--read={saved}"])
+    assert ran.exit_code == 1
+    assert "ordinary: Missing Pod-hours: 12.00 is above stock Karpenter's 10.00" in ran.output
+
+
+def test_the_costs_are_set_against_stock_karpenter_with_the_seeds_of_missed_pages() -> None:
+    cluster = replace(compared(Group.BAD_IMAGE, missing=5, nodes=1010, pages=1), missed_page=True)
+    *_, row = costs_table([cluster])
+    assert row == "| `bad-image` | 5 / 10 (-50.0%) | 1 / 0 | 1,010 / 1,000 (+1.0%) | 0 / 0 | 7 |"

@@ -3,7 +3,6 @@
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
-from statistics import mean
 
 import pytest
 
@@ -17,11 +16,10 @@ from tests.support.twin.clusters import (
     MONDAY,
     Arrival,
     Cluster,
-    Group,
     Period,
     Setup,
 )
-from tests.support.twin.drawing import draw_still_cluster
+from tests.support.twin.drawing import draw_cluster
 from tests.support.twin.measures import (
     BY_DAY,
     BY_HAND,
@@ -32,10 +30,9 @@ from tests.support.twin.measures import (
     measure,
     outages,
 )
-from tests.support.twin.playing import play, play_all
-from tests.support.twin.situations import app, counts, singles
+from tests.support.twin.playing import play
+from tests.support.twin.situations import app, counts, minimal, singles
 from tests.support.twin.timeline import Timeline, pool_of
-from tests.support.twin.variants import Variant
 from tests.support.twin.verdict import breaches
 
 pytestmark = pytest.mark.long
@@ -86,8 +83,8 @@ def test_the_administrator_does_not_notice_a_fault_without_an_alarm() -> None:
 
 
 @pytest.mark.slow
-def test_a_large_cluster_has_ten_to_twenty_nodes_in_two_nodepools() -> None:
-    cluster = draw_still_cluster(14)
+def test_a_large_cluster_fills_ten_to_twenty_small_nodes_in_two_nodepools() -> None:
+    cluster = replace(draw_cluster(140), sizes=(4,))
     run = play(replace(cluster, duration=cluster.duration - cluster.lifetime), Setup.ALONE)
     nodes = run.before("Node", run.cluster.end)
     assert 10 <= len(nodes) <= 20
@@ -126,40 +123,17 @@ def test_only_the_run_with_noderotation_pauses_consolidation(
     setup: Setup, pauses: bool, expected: bool
 ) -> None:
     image = Arrival("image", incidents.new_image, DAY)
-    cluster = Variant(recommended=True).applied_to(Cluster((*singles(1), image), duration=3 * DAY))
-    cluster = replace(cluster.with_default_consolidation(), pauses_consolidation=pauses)
-    cluster = replace(cluster, features=cluster.features | {"manageBudgets": pauses})
+    cluster = minimal(*singles(1), image, until=3 * DAY, manageBudgets=pauses)
+    cluster = replace(cluster, days=("Wed", "Sat"))
     (life,) = play(cluster, setup).lives("NodePool")
     pausing = ["['Underutilized']" in str(e.obj["spec"]["disruption"]["budgets"]) for e in life]
     assert (any(pausing), pausing[-1]) == (expected, False)
 
 
-def test_the_groups_have_what_the_docs_say() -> None:
-    clusters = [draw_still_cluster(seed) for seed in range(1, 801)]
-    members = {group: [e for e in clusters if e.group is group] for group in Group}
-    assert 0.7 < mean(each == each.with_default_consolidation() for each in clusters) < 0.8
-    assert all(each.features == {} for each in members[Group.DEFAULT_POLICY])
-    strategies = [each.features["strategy"] for each in members[Group.RANDOM_POLICY]]
-    assert 0.4 < mean(each == "MoveFirst" for each in strategies) < 0.6
-    apps = [
-        each.name for cluster in members[Group.STILL_ORDINARY] for each in cluster.arrivals[:-1]
-    ]
-    assert 0.04 < mean(not name.startswith("seasoned") for name in apps) < 0.07
-
-
-def test_a_run_lasts_until_the_nodes_that_are_past_max_age_have_expired() -> None:
-    pinned = replace(BRIEF, arrivals=[app(catalogue.local_volume)], duration=5 * DAY)
-    cluster = Variant(recommended=True, max_age=True).applied_to(pinned)
-    runs = play_all(replace(cluster, reserve=2 * DAY))
-    assert {run.cluster.end for run in runs.values()} == {MONDAY + 6 * DAY + 21 * HOUR}
-    ours = runs[Setup.NODEROTATION]
-    assert (measure(ours)[EXPIRED], measure(ours)[OVER_MAX_AGE]) == (1, 48)
-    assert measure(runs[Setup.ALONE])[OVER_MAX_AGE] == 0
-
-
 @pytest.mark.parametrize(("suspend", "rules"), [(False, set()), (True, {"overdue", "expired"})])
 def test_the_verdict_notices_a_healthy_node_past_max_age(suspend: bool, rules: set[str]) -> None:
-    healthy = replace(BRIEF, arrivals=singles(1), duration=5 * DAY)
-    cluster = Variant(recommended=True, max_age=True).applied_to(healthy)
-    run = play(replace(cluster, reserve=2 * DAY, features=cluster.features | {"suspend": suspend}))
+    healthy = replace(BRIEF, arrivals=singles(1), duration=7 * DAY, lifetime=6 * DAY)
+    features = {"maxAge": "96h", "suspend": suspend}
+    run = play(replace(healthy, features=features).with_default_installation())
+    assert measure(run)[OVER_MAX_AGE] == 48 * suspend
     assert {each.partition(":")[0] for each in breaches(run, run)} == rules

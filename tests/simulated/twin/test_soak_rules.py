@@ -1,6 +1,6 @@
 """What ``drift.soak`` counts, what can end it, and which nodes go first.
 
-There is a window every night from 01:00 to 05:00, and the set-up is the recommended one.
+There is a window every night from 01:00 to 05:00, and the policy has no other setting.
 """
 
 from dataclasses import replace
@@ -14,7 +14,7 @@ from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import LARGE, SMALL, App
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Period
 from tests.support.twin.playing import play
-from tests.support.twin.situations import app, recommended
+from tests.support.twin.situations import app, minimal
 from tests.support.twin.timeline import OWN_ALARM, Timeline, is_service, time_of
 from tests.support.twin.weak_images import SINGLES, WEBS, each_of, fail_under_load, set_image
 
@@ -32,7 +32,7 @@ def long_job(it: App) -> None:
 
 
 def test_an_image_that_arrives_during_a_long_exclusion_goes_to_one_node_first() -> None:
-    cluster = recommended(
+    cluster = minimal(
         *WEBS,
         app(incidents.new_image, 20 * HOUR),
         app(long_job, 9 * DAY + 22 * HOUR),
@@ -49,7 +49,7 @@ def test_an_image_that_follows_a_bad_one_goes_to_one_node_first() -> None:
         set_image(it, "weak")
         fail_under_load(it)
 
-    cluster = recommended(
+    cluster = minimal(
         *WEBS,
         app(hold_the_bad_image, 20 * HOUR),
         app(set_image, 8 * DAY + 20 * HOUR, image="next"),
@@ -73,9 +73,7 @@ def three_replicas(it: App) -> None:
 
 def test_one_replica_that_fails_during_the_soak_is_only_a_warning() -> None:
     arrivals = (app(three_replicas), *each_of(3, catalogue.single))
-    run = play(
-        recommended(*arrivals, app(incidents.new_image, 20 * HOUR), until=3 * DAY + 6 * HOUR)
-    )
+    run = play(minimal(*arrivals, app(incidents.new_image, 20 * HOUR), until=3 * DAY + 6 * HOUR))
     assert [page for page in run.pages if page.alert != OWN_ALARM] == []
     assert any("three-replicas/" in each for each in run.messages("MovedPodsFailing"))
     nights = rotations_by_night(run)
@@ -91,7 +89,7 @@ def test_a_node_whose_pods_are_down_has_not_soaked() -> None:
         it.after(MINUTE, it.deploy)
         it.after(4 * HOUR, lambda: fail_under_load(it, {it.name}))
 
-    run = play(recommended(*WEBS, app(scale_up, DAY + 5 * HOUR), until=2 * DAY + 6 * HOUR))
+    run = play(minimal(*WEBS, app(scale_up, DAY + 5 * HOUR), until=2 * DAY + 6 * HOUR))
     assert rotations_by_night(run) == {2: 1}
 
 
@@ -115,7 +113,7 @@ def longest_drift(run: Timeline) -> timedelta:
     ],
 )
 def test_with_an_image_every_day_no_node_waits_a_week(workloads: list[Arrival]) -> None:
-    run = play(recommended(*workloads, app(daily_images), until=9 * DAY + 6 * HOUR))
+    run = play(minimal(*workloads, app(daily_images), until=9 * DAY + 6 * HOUR))
     assert longest_drift(run) < 7 * DAY
     pods = [life[0].obj for life in run.lives("Pod") if is_service(life[0].obj)]
     for name in {each.name for each in workloads if each.name.startswith("single")}:

@@ -36,7 +36,6 @@ from tests.support.twin.standstill import (
     uncalled_pages,
 )
 from tests.support.twin.timeline import OWN_ALARM, Page, Timeline
-from tests.support.twin.variants import Variant
 
 IMAGE = app(incidents.new_image, DAY)
 """It arrives an hour before Tuesday's window."""
@@ -44,8 +43,7 @@ IMAGE = app(incidents.new_image, DAY)
 
 def cluster_of(*arrivals: Arrival, **features: object) -> Cluster:
     plain = Cluster(arrivals, duration=2 * DAY, days=EVERY_DAY, grace=None)
-    cluster = Variant(recommended=True).applied_to(plain)
-    return replace(cluster, features=cluster.features | features)
+    return replace(plain, features=features).with_default_installation()
 
 
 def figures(run: Timeline, *names: str) -> tuple[float, ...]:
@@ -109,8 +107,6 @@ def test_a_harmless_return_wakes_nobody_and_its_warning_leads_to_the_repair() ->
 def expiring(*arrivals: Arrival) -> Timeline:
     """Return a run whose nodes are drifted in Tuesday's window, and expire on Saturday at 14:00."""
     cluster = cluster_of(*arrivals, IMAGE)
-    features = {key: value for key, value in cluster.features.items() if key != "maxAge"}
-    cluster = replace(cluster, features=features, reserve=timedelta(0))
     return play(replace(cluster, lifetime=5 * DAY, duration=6 * DAY))
 
 

@@ -17,7 +17,7 @@ from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import SMALL, App, annotated
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NEVER, app, recommended
+from tests.support.twin.situations import NEVER, app, minimal
 from tests.support.twin.weak_images import each_of
 
 pytestmark = pytest.mark.long
@@ -79,7 +79,7 @@ def test_while_a_canarys_pod_fails_the_next_thing_is_the_return(
 ) -> None:
     reader = Reader()
     looks = reader.reads(4 * MINUTE, 10 * MINUTE, 25 * MINUTE)
-    cluster = recommended(
+    cluster = minimal(
         *WORKLOADS, fault, *looks, until=WINDOW + 26 * MINUTE, surge={"parallelism": parallelism}
     )
     play(replace(cluster, outage_repair=None))
@@ -98,9 +98,7 @@ def test_a_healthy_rotation_for_age_sounds_healthy() -> None:
     reader = Reader()
     looks = reader.reads(20 * SECOND, 80 * SECOND, 5 * MINUTE)
     # With one node, no other shows that new nodes work, so the rotation runs alone and reserves its node.
-    cluster = recommended(
-        *each_of(2, catalogue.single, cpu=SMALL), *looks, until=WINDOW + 6 * MINUTE
-    )
+    cluster = minimal(*each_of(2, catalogue.single, cpu=SMALL), *looks, until=WINDOW + 6 * MINUTE)
     play(replace(cluster, features=cluster.features | {"maxAge": "30h"}))
     surging, moving, _ = reader.readings
     assert surging.fields["reason"] == "SurgeUnschedulable"
@@ -116,7 +114,7 @@ def test_an_abort_is_no_fault_and_says_when_the_next_node_starts(after: timedelt
     reader = Reader()
     looks = reader.reads(after + 6 * MINUTE)
     abort = reader.runs(after, "abort", POOL)
-    play(recommended(*WORKLOADS, NEW_IMAGE, abort, *looks, until=WINDOW + 10 * MINUTE))
+    play(minimal(*WORKLOADS, NEW_IMAGE, abort, *looks, until=WINDOW + 10 * MINUTE))
     (answer,) = reader.answers
     assert {"10m", "`noderotation", "pause"} <= set(on_one_screen(answer).split())
     (reading,) = reader.readings
@@ -139,7 +137,7 @@ def test_after_a_cancelled_pause_nothing_says_that_rotations_are_paused() -> Non
     pause = app(set_pause, WINDOW + 2 * MINUTE, until=WINDOW + 2 * HOUR)
     cancel = Arrival("cancel", partial(set_pause, until=None), WINDOW + 5 * MINUTE)
     looks = reader.reads(4 * MINUTE, 7 * MINUTE)
-    play(recommended(*WORKLOADS, fault, pause, cancel, *looks, until=WINDOW + 8 * MINUTE))
+    play(minimal(*WORKLOADS, fault, pause, cancel, *looks, until=WINDOW + 8 * MINUTE))
     paused, cancelled = reader.readings
     assert "paused until" in on_one_screen(paused.text)
     said = on_one_screen(cancelled.text)
@@ -152,7 +150,7 @@ def test_an_abort_promises_no_pause_if_a_pod_goes_back() -> None:
     fault = app(crash_on_the_new_image, 20 * HOUR)
     abort = reader.runs(4 * MINUTE, "abort", POOL)
     looks = reader.reads(7 * MINUTE)
-    play(recommended(*WORKLOADS, fault, abort, *looks, until=WINDOW + 8 * MINUTE))
+    play(minimal(*WORKLOADS, fault, abort, *looks, until=WINDOW + 8 * MINUTE))
     (answer,) = reader.answers
     (reading,) = reader.readings
     assert reading.fields["returns"]
@@ -164,7 +162,7 @@ def test_after_an_abort_the_next_step_does_not_assume_that_a_pod_has_failed() ->
     slow = app(incidents.bad_image, 20 * HOUR, repair=NEVER)
     abort = reader.runs(3 * MINUTE, "abort", POOL)
     singles = each_of(2, catalogue.single, cpu=SMALL, kind="StatefulSet")
-    play(recommended(*singles, slow, abort, *reader.reads(7 * MINUTE), until=WINDOW + 8 * MINUTE))
+    play(minimal(*singles, slow, abort, *reader.reads(7 * MINUTE), until=WINDOW + 8 * MINUTE))
     (reading,) = reader.readings
     assert reading.fields["returns"]
     said = on_one_screen(reading.text)
@@ -176,7 +174,7 @@ def test_a_pause_is_the_state_until_the_surge_is_rolled_back() -> None:
     reader = Reader()
     pause = app(set_pause, WINDOW + 10 * SECOND, until=WINDOW + 2 * HOUR)
     looks = reader.reads(30 * SECOND, 3 * MINUTE, 19 * MINUTE)
-    play(recommended(*WORKLOADS, NEW_IMAGE, pause, *looks, until=WINDOW + 20 * MINUTE))
+    play(minimal(*WORKLOADS, NEW_IMAGE, pause, *looks, until=WINDOW + 20 * MINUTE))
     for reading in reader.readings:
         on_one_screen(reading.text)
         assert row_of(reading.text, POOL)["STATE"] == "Paused"

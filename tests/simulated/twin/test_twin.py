@@ -24,6 +24,7 @@ from tests.support.checkout import ROOT
 from tests.support.repository.pages import PAGES, anchors
 from tests.support.scenarios.policies import stamp
 from tests.support.scenarios.stage import Object
+from tests.support.seed_settings import surge_only
 from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import SMALL, App
 from tests.support.twin.clusters import (
@@ -37,7 +38,7 @@ from tests.support.twin.clusters import (
     Cluster,
     Setup,
 )
-from tests.support.twin.drawing import draw_still_cluster
+from tests.support.twin.drawing import draw_cluster
 from tests.support.twin.measures import (
     BY_DAY,
     EXPIRED,
@@ -49,15 +50,14 @@ from tests.support.twin.measures import (
     RETURNS,
     ROTATED,
     measure,
-    missed_targets,
 )
 from tests.support.twin.moving_incidents import Symptom
 from tests.support.twin.moving_situations import BAD, bad_image, image, late_fault
 from tests.support.twin.playing import play, play_all
 from tests.support.twin.results import result_of
-from tests.support.twin.situations import NEVER, app, counts, recommended, singles
+from tests.support.twin.situations import NEVER, NO_DETACH, NO_SOAK, app, counts, minimal, singles
+from tests.support.twin.targets import missed_in_all
 from tests.support.twin.timeline import Timeline
-from tests.support.twin.variants import Variant
 from tests.support.twin.verdict import breaches, launch_loops, unrequested_starts_outside_windows
 
 SINGLE = Arrival("single", catalogue.single)
@@ -65,10 +65,10 @@ BAD_IMAGE = Arrival("image", partial(incidents.bad_image, repair=9 * DAY), DAY)
 
 
 @pytest.mark.long
-@pytest.mark.slow_except("2")
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.slow_except("4")
+@pytest.mark.parametrize("seed", [1, 4])
 def test_a_random_cluster_keeps_the_rules(seed: int) -> None:
-    cluster = draw_still_cluster(seed)
+    cluster = draw_cluster(seed)
     result = result_of(play_all(cluster))
     assert result.breaches == []
     assert result.value(Setup.NODEROTATION, ROTATED) > 0 == result.value(Setup.ALONE, ROTATED)
@@ -81,20 +81,24 @@ def test_a_random_cluster_keeps_the_rules(seed: int) -> None:
         ("forced", [Arrival("web", catalogue.autoscaled)], {"safety": {"onLastChance": "Rotate"}}),
         ("killed", [SINGLE, Arrival("job", catalogue.daily_job)], {"jobs": {"enabled": False}}),
         ("expired", [SINGLE], {"suspend": True}),
-        (
-            "spread",
-            [SINGLE, SINGLE._replace(name="other"), BAD_IMAGE],
-            {"safety": {"workloadChecks": "Warn"}},
-        ),
         ("timing", [SINGLE], {"ageThreshold": "3h"}),
     ],
 )
 def test_the_verdict_notices_a_setting_that_gives_up_a_rule(
     rule: str, arrivals: list[Arrival], features: Object
 ) -> None:
-    cluster = Cluster(arrivals, features=features)
+    cluster = Cluster(arrivals, features=surge_only(features))
     found = breaches(play(cluster), play(cluster, Setup.ALONE))
     assert rule in {each.partition(":")[0] for each in found}
+
+
+@pytest.mark.slow
+def test_the_verdict_notices_a_bad_image_that_costs_more_nodes_than_the_policy_allows() -> None:
+    tolerant = surge_only({"safety": {"failureThreshold": 2}})
+    run = play(Cluster([SINGLE, SINGLE._replace(name="other"), BAD_IMAGE], features=tolerant))
+    assert broken(run, "spread") == []
+    run.cluster = replace(run.cluster, features=surge_only({}))
+    assert broken(run, "spread")
 
 
 def test_karpenter_alone_leaves_a_single_replica_down_until_its_new_node_is_ready() -> None:
@@ -106,8 +110,8 @@ def test_karpenter_alone_leaves_a_single_replica_down_until_its_new_node_is_read
 
 def test_equal_sums_are_not_enough_except_for_forced_pods() -> None:
     same = Counter(dict.fromkeys((OUTAGE, BY_DAY, KILLED, FORCED, REPLACED), 2))
-    assert len(list(missed_targets(same, same))) == 3
-    assert len(list(missed_targets(Counter({FORCED: 2, REPLACED: 1}), same))) == 1
+    assert len(list(missed_in_all(same, same))) == 3
+    assert len(list(missed_in_all(Counter({FORCED: 2, REPLACED: 1}), same))) == 1
 
 
 def test_the_verdict_loads_no_logic_of_the_hooks() -> None:
@@ -133,7 +137,9 @@ NO_RUN = Timeline(Cluster(()), (), (), (), pages=(), commands=())
 FRIDAY = 4 * DAY
 BRIEF = Cluster((), duration=FRIDAY + 15 * HOUR, lifetime=4 * DAY, days=EVERY_DAY)
 """A node from Monday afternoon has its last window on Friday."""
-MOVE_FIRST = {"strategy": "MoveFirst", "ageThreshold": "calendar", "minRotationChances": 1}
+MOVE_FIRST = surge_only(
+    {"strategy": "MoveFirst", "ageThreshold": "calendar", "minRotationChances": 1}
+)
 
 
 def broken(run: Timeline, rule: str) -> list[str]:
@@ -178,7 +184,7 @@ def test_only_a_repair_may_force_a_dead_pod_or_kill_a_job() -> None:
         late_fault(16 * HOUR, Symptom.REJECTS, ["web"]),
         image(17 * HOUR),
     )
-    run = play(recommended(*apps, *images, until=19 * HOUR, safety={}))
+    run = play(minimal(*apps, *images, until=19 * HOUR, safety=NO_DETACH))
     assert counts(run, FORCED, KILLED) == (2, 1)
     assert breaches(run, NO_RUN) == []
     # The node is still bad and its Pods are dead, but no other image promises a cure.
@@ -197,7 +203,7 @@ def test_a_pdb_opens_no_window_for_a_pod_that_failed_long_before_the_drift() -> 
         it.after(2 * HOUR, hang)
 
     arrivals = (app(hanging), *singles(1), image(17 * HOUR, "next"))
-    run = play(recommended(*arrivals, until=18 * HOUR, safety={}))
+    run = play(minimal(*arrivals, until=18 * HOUR, safety=NO_DETACH))
     assert unrequested_starts_outside_windows(run)
     assert broken(run, "timing") == []
     later = partial(set_drift, lastTransitionTime=stamp(MONDAY + 29 * HOUR))
@@ -207,7 +213,7 @@ def test_a_pdb_opens_no_window_for_a_pod_that_failed_long_before_the_drift() -> 
 @pytest.mark.long
 def test_the_drift_deadline_excuses_only_a_job_that_has_outlasted_a_window() -> None:
     arrivals = (*singles(1), app(long_job, 16 * HOUR), image(17 * HOUR, "next"))
-    run = play(recommended(*arrivals, until=2 * DAY + 6 * HOUR, drift={"deadline": "24h"}))
+    run = play(minimal(*arrivals, until=2 * DAY + 6 * HOUR, drift=NO_SOAK | {"deadline": "24h"}))
     assert (counts(run, KILLED), broken(run, "killed")) == ((1,), [])
 
     def begin_tonight(pod: Object) -> None:
@@ -239,10 +245,9 @@ def test_only_a_canary_without_a_way_back_may_get_a_good_image_blamed() -> None:
 
 
 def overdue(*arrivals: Arrival) -> Timeline:
-    """Return a run in which the lifetime of four days is the ``maxAge``."""
-    cluster = replace(BRIEF, arrivals=arrivals, duration=BRIEF.duration + DAY)
-    cluster = Variant(recommended=True, max_age=True).applied_to(cluster)
-    return play(replace(cluster, reserve=3 * DAY))
+    """Return a run in which the ``maxAge`` is four days, and the nodes expire three days later."""
+    cluster = replace(BRIEF, arrivals=arrivals, duration=8 * DAY + 18 * HOUR, lifetime=7 * DAY)
+    return play(replace(cluster, features={"maxAge": "96h"}).with_default_installation())
 
 
 @pytest.mark.long

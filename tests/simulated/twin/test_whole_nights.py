@@ -6,7 +6,7 @@ from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import SMALL
 from tests.support.twin.clusters import DAY, HOUR, Arrival
 from tests.support.twin.measures import outages
-from tests.support.twin.situations import NEVER, app, judged, recommended
+from tests.support.twin.situations import NEVER, NO_SOAK, app, judged, minimal
 from tests.support.twin.timeline import Timeline
 from tests.support.twin.weak_images import each_of
 
@@ -17,7 +17,7 @@ BAD_IMAGE = app(incidents.bad_image, 20 * HOUR, repair=NEVER)
 
 def night(image: Arrival, strategy: str) -> Timeline:
     """Return the run until the morning after the image has arrived. Nothing waits for a day's load."""
-    cluster = recommended(*WORKLOADS, image, until=DAY + 6 * HOUR, strategy=strategy, drift={})
+    cluster = minimal(*WORKLOADS, image, until=DAY + 6 * HOUR, strategy=strategy, drift=NO_SOAK)
     return judged(cluster)
 
 

@@ -3,6 +3,7 @@
 import gc
 import logging
 import sys
+import traceback
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import count, islice
@@ -15,26 +16,28 @@ import structlog
 from noderotation.simulator.cluster.objects import name_of
 from tests.support.checkout import ROOT
 from tests.support.twin.clusters import Group, Setup
-from tests.support.twin.drawing import draw_cluster, draw_still_cluster, group_of, is_large
-from tests.support.twin.measures import ROTATED, explained_outages, missed_targets
+from tests.support.twin.drawing import draw_cluster, group_of
+from tests.support.twin.measures import ROTATED, explained_outages
 from tests.support.twin.playing import play_all
 from tests.support.twin.report import report
 from tests.support.twin.results import Result, read_results, result_of, sums
+from tests.support.twin.targets import missed_targets
 from tests.support.twin.timeline import Drain, Timeline
-from tests.support.twin.variants import Variant
 
 _RESULTS = ROOT / "build" / "twin"
-_FEWEST_TO_COMPARE = 100
-"""The sums over fewer clusters are mostly chance, so they are only printed."""
 
 
-def _judge(variant: Variant, seed: int, *, exact: bool, story: bool) -> Result:
-    cluster = variant.applied_to((draw_still_cluster if variant.still else draw_cluster)(seed))
-    runs = play_all(cluster, exact=exact)
-    if story:
-        stories = (f"{setup.value}:\n{_story(run)}" for setup, run in runs.items())
-        click.echo("\n".join((str(cluster), *stories)))
-    return result_of(runs, variant.name)
+def _judge(seed: int, *, exact: bool, story: bool) -> Result | str:
+    """Return the seed's result, or the traceback of an error, which must not end the other seeds' runs."""
+    try:
+        cluster = draw_cluster(seed)
+        runs = play_all(cluster, exact=exact)
+        if story:
+            stories = (f"{setup.value}:\n{_story(run)}" for setup, run in runs.items())
+            click.echo("\n".join((str(cluster), *stories)))
+        return result_of(runs)
+    except Exception:  # noqa: BLE001
+        return f"seed {seed} has no result: {traceback.format_exc()}"
 
 
 def _story(run: Timeline) -> str:
@@ -73,38 +76,34 @@ def _cause_of(drain: Drain) -> str:
 
 
 def _run(
-    judge: Callable[[int], Result],
+    judge: Callable[[int], Result | str],
     seeds: Sequence[int],
     rotations: int,
     jobs: int | None,
     name: str,
-) -> list[Result]:
-    """Return the results of the seeds, and save each result as soon as it is known."""
+) -> tuple[list[Result], list[str]]:
+    """Return the results and the errors of the seeds, and save each result as soon as it is known."""
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
     logging.disable()
     gc.set_threshold(200_000)
     _RESULTS.mkdir(parents=True, exist_ok=True)
-    path = _RESULTS / f"{name or 'seeds'}-{seeds[0]}-{seeds[-1]}.jsonl"
+    path = _RESULTS / f"{name}-{seeds[0]}-{seeds[-1]}.jsonl"
     results: list[Result] = []
-    # A large cluster that starts last would keep the other workers waiting for minutes.
-    in_order = seeds if rotations else sorted(seeds, key=is_large, reverse=True)
+    errors: list[str] = []
+    click.echo(f"To print the tables of the results so far, run: make twin ARGS=--read={path}")
     with get_context("fork").Pool(jobs, maxtasksperchild=10) as workers, path.open("w") as file:
-        for result in workers.imap(judge, in_order):
+        for result in workers.imap_unordered(judge, seeds):
+            if isinstance(result, str):
+                click.echo(result)
+                errors.append(result)
+                continue
             click.echo(f"seed {result.seed}: {'; '.join(result.breaches) or 'passed'}")
             file.write(result.to_line())
             file.flush()
             results.append(result)
             if 0 < rotations <= sums(results, Setup.NODEROTATION)[ROTATED]:
                 break
-    click.echo(f"\nTo print the tables again, run: make twin ARGS=--read={path}")
-    return sorted(results, key=lambda result: result.seed)
-
-
-def _problems(results: Sequence[Result]) -> list[str]:
-    problems = [f"seed {result.seed}: {text}" for result in results for text in result.breaches]
-    if len(results) >= _FEWEST_TO_COMPARE:
-        problems += missed_targets(sums(results, Setup.NODEROTATION), sums(results, Setup.ALONE))
-    return problems
+    return sorted(results, key=lambda result: result.seed), errors
 
 
 @click.command()
@@ -117,15 +116,6 @@ def _problems(results: Sequence[Result]) -> list[str]:
 )
 @click.option("--rotations", default=0, help="Ignore --clusters, and end after so many rotations.")
 @click.option("--jobs", type=click.IntRange(1), help="The number of worker processes.")
-@click.option("--recommended", is_flag=True, help="Give every cluster the recommended set-up.")
-@click.option("--still", is_flag=True, help="Give every seed its cluster with a fixed load.")
-@click.option("--move-first", is_flag=True, help="Force MoveFirst and the graceful drain.")
-@click.option(
-    "--reserve",
-    type=click.IntRange(0),
-    default=0,
-    help="Add so many days to noderotation's expireAfter, and use a fixed ageThreshold, not maxAge.",
-)
 @click.option("--exact", is_flag=True, help="Delay no resync. A cluster then takes minutes.")
 @click.option("--story", is_flag=True, help="Print what happened in each cluster.")
 @click.option(
@@ -142,28 +132,20 @@ def main(
     group: str | None,
     rotations: int,
     jobs: int | None,
-    reserve: int,
     files: Sequence[Path],
     **flags: bool,
 ) -> None:
-    """Exit with status 1 if a cluster breaks a rule, or if the sums do not beat Karpenter alone."""
+    """Exit with status 1 if a cluster breaks a rule, or if the sums miss a target."""
+    errors: list[str] = []
     if files:
         results = read_results(files)
     else:
         wanted = (seed for seed in count(first) if group in {None, group_of(seed).value})
         seeds = list(islice(wanted, rotations or clusters))
-        recommended = flags.pop("recommended")
-        variant = Variant(
-            flags.pop("move_first"),
-            reserve,
-            recommended,
-            max_age=recommended,
-            still=flags.pop("still"),
-        )
-        name = "-".join(filter(None, (group, variant.name)))
-        results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, name)
+        results, errors = _run(partial(_judge, **flags), seeds, rotations, jobs, group or "seeds")
     click.echo("\n".join((*report(results), "")))
-    problems = _problems(results)
+    breaches = (f"seed {result.seed}: {text}" for result in results for text in result.breaches)
+    problems = [*errors, *breaches, *missed_targets(results)]
     click.echo("\n".join(("", *problems, "FAILED" if problems else "passed")))
     sys.exit(bool(problems))
 

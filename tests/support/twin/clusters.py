@@ -8,6 +8,9 @@ from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
+from noderotation.simulator.cluster.durations import timedelta_of
+from noderotation.simulator.verdict.defaults import with_defaults
+
 if TYPE_CHECKING:
     from tests.support.scenarios.stage import Object
     from tests.support.twin.apps import App
@@ -31,7 +34,7 @@ class Setup(Enum):
 
 
 class Group(Enum):
-    """The kinds of random cluster. All but the last two have the recommended set-up."""
+    """The kinds of random cluster. All but the last two have a policy with only a selector and windows."""
 
     ORDINARY = "ordinary"
     """A moving cluster, which grows by day and shrinks at night. It gets good images."""
@@ -43,10 +46,21 @@ class Group(Enum):
     """A fixed load, good nodes, a good image each week, and a few untidy apps."""
     STILL_INCIDENTS = "still-incidents"
     """A fixed load, awkward workloads, and incidents such as a bad image."""
-    DEFAULT_POLICY = "default-policy"
-    """Incidents, under a policy that has only a selector and windows."""
+    LISTED_BUDGETS = "listed-budgets"
+    """A moving cluster with a good or a bad image, whose NodePools' manifests list Karpenter's budget."""
+    SURGE = "surge"
+    """A fixed load and incidents, under a policy that only surges for age, and leaves drift to Karpenter."""
     RANDOM_POLICY = "random-policy"
-    """Incidents, under a policy with random settings."""
+    """A fixed load and incidents, under a policy with random settings."""
+
+    @property
+    def has_minimal_policy(self) -> bool:
+        return self not in {Group.SURGE, Group.RANDOM_POLICY}
+
+    @property
+    def is_ordinary(self) -> bool:
+        """Whether its clusters have no incident."""
+        return self in {Group.ORDINARY, Group.STILL_ORDINARY}
 
 
 class Period(NamedTuple):
@@ -70,6 +84,9 @@ class Cluster:
     arrivals: Sequence[Arrival]
     duration: timedelta = 16 * DAY
     lifetime: timedelta = 14 * DAY
+    """The NodePools' ``expireAfter``."""
+    sizes: Sequence[int] = (4,)
+    """The CPUs of the instance types among which Karpenter may choose."""
     grace: timedelta | None = HOUR
     consolidation: str = "WhenEmpty"
     consolidate_after: str = "5m"
@@ -81,13 +98,11 @@ class Cluster:
     hours: tuple[int, int] = (1, 5)
     exclusion: Period | None = None
     features: Object = field(default_factory=dict)
-    """The fields of the policy's ``spec`` that do not have their default."""
+    """The fields of the policy's ``spec`` beside its selector and its windows."""
     graceful_drain: bool = False
     protect_last_replica: bool = False
-    pauses_consolidation: bool = False
-    """Whether the NodePools pause consolidation around the windows in the run with noderotation."""
-    reserve: timedelta = timedelta(0)
-    """By how much ``expireAfter`` exceeds ``lifetime`` in the run with noderotation."""
+    lists_budgets: bool = False
+    """Whether the NodePools' manifests list Karpenter's budget, so that noderotation cannot edit it."""
     seed: int = 0
     group: Group = Group.STILL_INCIDENTS
     spot_pools: Sequence[str] = ()
@@ -101,6 +116,19 @@ class Cluster:
     def with_default_consolidation(self) -> Cluster:
         return replace(self, consolidation="WhenEmptyOrUnderutilized", consolidate_after="0s")
 
+    def with_default_installation(self) -> Cluster:
+        """Return the cluster with what the Helm chart installs without values."""
+        return replace(self, graceful_drain=True, protect_last_replica=True)
+
+    @cached_property
+    def spec(self) -> Object:
+        """The policy's ``spec`` with the documented defaults, which the verdict knows without the hooks."""
+        return with_defaults({"maintenanceWindows": [self.maintenance_window], **self.features})
+
+    @property
+    def moves_first(self) -> bool:
+        return bool(self.spec["strategy"] == "MoveFirst")
+
     @property
     def failure_threshold(self) -> int:
         return int(self.features.get("safety", {}).get("failureThreshold", 1))
@@ -109,23 +137,22 @@ class Cluster:
     def deregistration(self) -> timedelta:
         """How long each rotation must wait for the load balancers."""
         delay = self.features.get("surge", {}).get("deregistrationDelay", "0m")
-        return int(delay.removesuffix("m")) * MINUTE * (self.features.get("strategy") != "Recreate")
+        return int(delay.removesuffix("m")) * MINUTE * (self.spec["strategy"] != "Recreate")
 
     @property
-    def expire_after(self) -> timedelta:
-        return self.lifetime + self.reserve
+    def max_age(self) -> timedelta | None:
+        return timedelta_of(self.spec["maxAge"]) if "maxAge" in self.spec else None
 
     @property
-    def has_max_age(self) -> bool:
-        """Whether the policy has ``lifetime`` as its ``maxAge``."""
-        return "maxAge" in self.features
+    def has_soak(self) -> bool:
+        return bool(timedelta_of(self.spec["drift"]["soak"]))
 
     @property
     def drift_deadline(self) -> timedelta | None:
-        hours = self.features.get("drift", {}).get("deadline")
-        if hours is None or not self.features.get("rotateDrifted"):
-            return None
-        return int(hours.removesuffix("h")) * HOUR
+        deadline = self.spec["drift"]["deadline"]
+        return (
+            timedelta_of(deadline) if self.spec["rotateDrifted"] and deadline != "Never" else None
+        )
 
     @property
     def maintenance_window(self) -> Object:
@@ -145,7 +172,7 @@ class Cluster:
     @cached_property
     def windows(self) -> list[Period]:
         """The windows that are not excluded, until the last node's expiry. Exclusions are whole days."""
-        days = (MONDAY + n * DAY for n in range((self.duration + self.expire_after).days + 2))
+        days = (MONDAY + n * DAY for n in range((self.duration + self.lifetime).days + 2))
         return [
             Period(day + self.hours[0] * HOUR, day + self.hours[1] * HOUR)
             for day in days

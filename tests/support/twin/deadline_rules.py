@@ -83,8 +83,10 @@ def _forced_on_a_last_chance(run: Timeline) -> Container[str]:
 def healthy_nodes_past_max_age(run: Timeline) -> Iterator[str]:
     """Yield each node that exceeded ``maxAge``, although its last window before that age had time for it."""
     cluster = run.cluster
-    for drain in run.drains if cluster.has_max_age else ():
-        limit = drain.deadline - cluster.reserve
+    if cluster.max_age is None:
+        return
+    for drain in run.drains:
+        limit = time_of(drain.claim[0].obj) + cluster.max_age
         if drain.at <= limit:
             continue
         window = cluster.last_window(limit)

@@ -34,7 +34,7 @@ def can_be_detached(run: Timeline, pod: Obj, at: datetime) -> bool:
     See docs/reference/safety.md#a-pdb-that-allows-no-eviction.
     """
     app = namespace_of(pod)
-    if not run.cluster.features.get("safety", {}).get("detachPods"):
+    if not run.cluster.spec["safety"]["detachPods"]:
         return False
     # Each quota of the catalogue is full.
     if run.before("ResourceQuota", at, app):

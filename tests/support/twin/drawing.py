@@ -30,6 +30,7 @@ from tests.support.twin.clusters import (
     Cluster,
     Group,
     Period,
+    go,
 )
 from tests.support.twin.incidents import (
     INCIDENTS,
@@ -39,7 +40,6 @@ from tests.support.twin.incidents import (
 )
 from tests.support.twin.moving_incidents import BAD_IMAGES, OTHER_INCIDENTS
 from tests.support.twin.ordinary import HEALTHY, UNTIDY, WEEK, weekly_images
-from tests.support.twin.variants import Variant
 
 _CALENDARS = (
     (EVERY_DAY, 4 * DAY),
@@ -49,17 +49,22 @@ _CALENDARS = (
     (("Wed", "Sat"), 14 * DAY),
 )
 """The days that have a window, and the nodes' ``expireAfter``. A pool for CI has the first calendar."""
-_STILL_GROUPS = (
-    *(Group.RANDOM_POLICY, Group.DEFAULT_POLICY, Group.STILL_INCIDENTS, Group.STILL_ORDINARY),
-    *(Group.STILL_INCIDENTS, Group.STILL_INCIDENTS, Group.STILL_INCIDENTS, Group.STILL_ORDINARY),
+_GROUPS = (
+    *(Group.RANDOM_POLICY, Group.SURGE, Group.BAD_IMAGE, Group.ORDINARY),
+    *(Group.STILL_INCIDENTS, Group.BAD_IMAGE, Group.BAD_IMAGE, Group.ORDINARY),
+    *(Group.LISTED_BUDGETS, Group.LISTED_BUDGETS, Group.BAD_IMAGE, Group.ORDINARY),
+    *(Group.STILL_INCIDENTS, Group.BAD_IMAGE, Group.INCIDENTS, Group.STILL_ORDINARY),
 )
-"""The groups of eight consecutive seeds, if no cluster is to move."""
-_MOVING_GROUPS = {
-    **dict.fromkeys((3, 7, 11), Group.ORDINARY),
-    **dict.fromkeys((2, 5, 6, 10, 13), Group.BAD_IMAGE),
-    14: Group.INCIDENTS,
+"""The groups of any sixteen consecutive seeds."""
+_MOVING_GROUPS = (Group.ORDINARY, Group.BAD_IMAGE, Group.INCIDENTS, Group.LISTED_BUDGETS)
+_SIZES = (2, 4, 8, 16)
+_SURGE = {
+    "strategy": "Surge",
+    "rotateDrifted": False,
+    "ageThreshold": "auto",
+    "surge": {"maxUnavailable": 1},
 }
-"""The places, among sixteen consecutive seeds, at which a moving cluster replaces the still one."""
+"""What a user writes who wants only a surge before each expiry, one node at a time."""
 _OUTAGE_REPAIRS = (HOUR, 2 * HOUR, 6 * HOUR)
 _SHARE_WITH_DEFAULT_CONSOLIDATION = 0.75
 _SHARE_OF_UNTIDY_APPS = 0.06
@@ -73,26 +78,7 @@ _MILLICORES_OF_A_FULL_NODE = 3500
 
 
 def group_of(seed: int) -> Group:
-    return _MOVING_GROUPS.get(seed % 16) or _still_group_of(seed)
-
-
-def _still_group_of(seed: int) -> Group:
-    return _STILL_GROUPS[seed % len(_STILL_GROUPS)]
-
-
-def is_large(seed: int) -> bool:
-    """Return whether the seed's still cluster has about ten nodes or more, which live for 720 hours."""
-    return _still_group_of(seed) is Group.STILL_ORDINARY or seed % 9 == 5
-
-
-def _follows_status(seed: int) -> bool:
-    """Return whether the seed is one of two that are drawn from the four with incidents among its eight.
-
-    The draw has random numbers of its own, so it is independent of everything else in the cluster.
-    """
-    block, place = divmod(seed, len(_STILL_GROUPS))
-    places = [n for n, group in enumerate(_STILL_GROUPS) if group is Group.STILL_INCIDENTS]
-    return place in Random(f"{block} administrator").sample(places, len(places) // 2)
+    return _GROUPS[seed % len(_GROUPS)]
 
 
 class _Frame(NamedTuple):
@@ -108,21 +94,38 @@ class _Frame(NamedTuple):
 def draw_cluster(seed: int) -> Cluster:
     """Return the cluster of a seed."""
     group = group_of(seed)
-    if group not in _MOVING_GROUPS.values():
-        return draw_still_cluster(seed)
     lot = _Lot(seed)
-    cluster = replace(
+    draw = _draw_moving_cluster if group in _MOVING_GROUPS else _draw_still_cluster
+    cluster = draw(lot, seed)
+    cluster = replace(cluster.with_default_installation(), seed=seed, group=group, sizes=_SIZES)
+    if group is Group.SURGE:
+        return replace(cluster, features=_SURGE)
+    if group is Group.RANDOM_POLICY:
+        graceful_drain = lot.random() < 0.5
+        return replace(
+            cluster,
+            features=_features(lot, cluster.lifetime),
+            graceful_drain=graceful_drain,
+            protect_last_replica=graceful_drain and lot.random() < 0.7,
+        )
+    return cluster
+
+
+def _draw_moving_cluster(lot: _Lot, seed: int) -> Cluster:
+    group = group_of(seed)
+    lists_budgets = group is Group.LISTED_BUDGETS
+    if lists_budgets:
+        group = Group.BAD_IMAGE if seed % 2 else Group.ORDINARY
+    return replace(
         _draw_moving(lot, group).with_default_consolidation(),
-        seed=seed,
-        group=group,
         outage_repair=lot.choice(_OUTAGE_REPAIRS),
         follows_status=group is not Group.ORDINARY,
+        lists_budgets=lists_budgets,
     )
-    return Variant(recommended=True, max_age=True).applied_to(cluster)
 
 
 def _draw_moving(lot: _Lot, group: Group) -> Cluster:
-    """Draw about six nodes at night and fifteen by day. The first image comes at any hour, on any day."""
+    """Draw apps of about 20 CPUs at night and 50 by day. The first image comes at any hour, on any day."""
     first = lot.randrange(7) * DAY + 9 * HOUR
     lot.fill(2, moving.STEADY, first, 10 * MINUTE, SYSTEM_POOL)
     lot.fill(1, moving.STEADY, first, 10 * MINUTE)
@@ -157,33 +160,21 @@ def _draw_moving(lot: _Lot, group: Group) -> Cluster:
     )
 
 
-def draw_still_cluster(seed: int) -> Cluster:
-    """Return the seed's cluster with a fixed load. Every seed has one."""
-    lot = _Lot(seed)
-    group = _still_group_of(seed)
+def _draw_still_cluster(lot: _Lot, seed: int) -> Cluster:
+    group = group_of(seed)
     cluster = _draw_ordinary(lot) if group is Group.STILL_ORDINARY else _draw_incidents(lot, seed)
-    cluster = replace(cluster, seed=seed, group=group, outage_repair=lot.choice(_OUTAGE_REPAIRS))
+    cluster = replace(
+        cluster,
+        outage_repair=lot.choice(_OUTAGE_REPAIRS),
+        follows_status=group is Group.STILL_INCIDENTS and Random(f"{seed} status").random() < 0.5,
+    )
     if lot.random() < _SHARE_WITH_DEFAULT_CONSOLIDATION:
-        cluster = cluster.with_default_consolidation()
-    else:
-        policy = lot.choice(("WhenEmpty", "WhenEmptyOrUnderutilized"))
-        cluster = replace(cluster, consolidation=policy)
-    if group is Group.DEFAULT_POLICY:
-        return replace(cluster, graceful_drain=lot.random() < 0.8, exclusion=None)
-    if group is Group.RANDOM_POLICY:
-        graceful_drain = lot.random() < 0.5
-        return replace(
-            cluster,
-            features=_features(lot),
-            graceful_drain=graceful_drain,
-            protect_last_replica=graceful_drain and lot.random() < 0.7,
-        )
-    cluster = replace(cluster, follows_status=_follows_status(seed))
-    return Variant(recommended=True, max_age=True).applied_to(cluster)
+        return cluster.with_default_consolidation()
+    return replace(cluster, consolidation=lot.choice(("WhenEmpty", "WhenEmptyOrUnderutilized")))
 
 
 def _draw_ordinary(lot: _Lot) -> Cluster:
-    """Draw the apps of 8 to 14 full nodes, which run for two weeks after the first new image."""
+    """Draw apps that fill 8 to 14 nodes with four CPUs, and run for two weeks after a new image."""
     first = lot.randrange(7) * DAY + 9 * HOUR
     lot.fill(lot.randint(8, 14), HEALTHY, first, 10 * MINUTE)
     for _ in range(len(lot.arrivals)):
@@ -200,7 +191,7 @@ def _draw_ordinary(lot: _Lot) -> Cluster:
 
 
 def _draw_incidents(lot: _Lot, seed: int) -> Cluster:
-    frame = _draw_large(lot) if is_large(seed) else _draw_small(lot)
+    frame = _draw_large(lot) if seed % 9 == 5 else _draw_small(lot)
     lifetime = frame.lifetime
     grace = lot.choice((10 * MINUTE, HOUR, HOUR, HOUR, DAY if lifetime > 7 * DAY else HOUR, None))
     settled = max(each.after for each in lot.arrivals) + 6 * HOUR
@@ -258,7 +249,7 @@ class _Lot(Random):
         span: timedelta,
         pool: str = POOL,
     ) -> None:
-        """Add services until they fill so many nodes."""
+        """Add services until they fill so many nodes with four CPUs."""
         millicores = 0
         while millicores < (nodes - 0.5) * _MILLICORES_OF_A_FULL_NODE:
             values = self.add(self.choice(entries), earliest, span, pool)
@@ -277,7 +268,7 @@ def _draw_small(lot: _Lot) -> _Frame:
 
 
 def _draw_large(lot: _Lot) -> _Frame:
-    """Draw the workloads of 10 to 20 full nodes, which run for a lifetime and five days."""
+    """Draw the workloads of 10 to 20 full nodes with four CPUs, which run for a lifetime and five days."""
     first = lot.randrange(7) * DAY
     # The nodes are nearly of one age, or they were added over weeks.
     growth = lot.choice((DAY, 7 * DAY, 21 * DAY))
@@ -297,22 +288,32 @@ def _affordable(entries: list[Entry]) -> list[Entry]:
     return [each for each in entries if each.situation not in _ONLY_IN_SMALL_CLUSTERS]
 
 
-def _features(lot: Random) -> Object:
-    features = {
+def _features(lot: Random, lifetime: timedelta) -> Object:
+    features: Object = {
         "ageThreshold": lot.choice(("auto", "calendar", "calendar")),
         "minRotationChances": lot.choice((1, 2, 2)),
         "rotateAhead": lot.random() < 0.4,
         "rotateDrifted": lot.random() < 0.4,
+        "manageBudgets": lot.random() < 0.5,
         "strategy": lot.choices(("MoveFirst", "Surge", "Recreate"), weights=(5, 4, 1))[0],
         "prePull": {"enabled": lot.random() < 0.2},
         "surge": {
+            "maxUnavailable": lot.choice((1, "10%")),
             "parallelism": lot.choice((1, 2, 4)),
             "cordon": lot.choice(("AtOnce", "WhenReady")),
             "cooldownAfter": lot.choice(("0s", "2m", "10m")),
             "deregistrationDelay": lot.choice(("0m", "0m", "3m", "5m")),
             "forcefulFallback": {"enabled": lot.random() < 0.2},
         },
-        "safety": {"failureThreshold": lot.choice((1, 1, 2))},
+        "safety": {"failureThreshold": lot.choice((1, 1, 2)), "detachPods": lot.random() < 0.5},
     }
+    if features["rotateDrifted"]:
+        features["drift"] = {
+            "soak": lot.choice(("0s", "20h")),
+            "deadline": lot.choice(("Never", "120h")),
+            "repairOutsideWindows": lot.random() < 0.5,
+        }
+    if lifetime > WEEK and lot.random() < 0.5:
+        features["maxAge"] = go(lifetime - 2 * DAY)
     jobs = {"closeBefore": lot.choice(("1h", "3h")), "maxClosedNodes": lot.choice((1, "50%"))}
     return features | ({"jobs": jobs} if lot.random() < 0.4 else {})

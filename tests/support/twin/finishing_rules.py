@@ -5,7 +5,6 @@ from datetime import datetime
 
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES, listed
-from noderotation.simulator.cluster.durations import timedelta_of
 from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of, namespace_of
 from tests.support.twin.clusters import HOUR
 from tests.support.twin.detach_rules import can_be_detached
@@ -24,7 +23,8 @@ def unfinished_business(run: Timeline) -> list[str]:
 
 def _late_patches(run: Timeline) -> Iterator[str]:
     """Yield each node that has outlived the first window after its drift deadline without an excuse."""
-    deadline = timedelta_of(run.cluster.features["drift"]["deadline"])
+    deadline = run.cluster.drift_deadline
+    assert deadline is not None
     for life in run.lives("NodeClaim"):
         drifted = life.first(lambda claim: is_true(claim, "Drifted"))
         later = (e for e in run.cluster.windows if drifted and e.start >= drifted.at + deadline)

@@ -1,11 +1,19 @@
-"""Measures what one run has cost the workloads, and compares the sums over many clusters."""
+"""Measures what one run has cost the workloads."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from datetime import datetime
+from math import sumprod
 from typing import NamedTuple, override
 
-from noderotation.simulator.cluster.objects import Obj, is_terminating, namespace_of, uid_of
+from noderotation.simulator.cluster.karpenter.names import INSTANCE_CPU
+from noderotation.simulator.cluster.objects import (
+    Obj,
+    is_terminating,
+    labels_of,
+    namespace_of,
+    uid_of,
+)
 from noderotation.simulator.cluster.store.storage import StoreEvent
 from tests.support.twin.clusters import DAY, HOUR, Period
 from tests.support.twin.timeline import NEEDS, Availability, Cause, Drain, Timeline, is_serving
@@ -15,6 +23,7 @@ FORCED, REPLACED, EXPIRED = "Forced Pods", "Replaced nodes", "Expired nodes"
 ROTATED, BY_HAND = "Rotated nodes", "Nodes deleted by hand"
 BRIEF_OUTAGE = "Seconds in outages under an hour"
 EVICTIONS, NODE_HOURS = "Evictions", "Node-hours"
+CPU_HOURS = "CPU-hours of the nodes"
 RETURNS = "Moves that went back"
 OVER_MAX_AGE = "Node-hours over maxAge"
 MISSING = "Missing Pod-hours"
@@ -132,12 +141,15 @@ def _was_replaced(drain: Drain) -> bool:
 
 
 def _hours_over_max_age(run: Timeline) -> float:
-    """Return for how long nodes were older than the cluster's lifetime before their drains began."""
+    """Return for how long nodes were older than the policy's ``maxAge`` before their drains began."""
+    max_age = run.cluster.max_age
+    if max_age is None:
+        return 0
     hours = 0.0
     for life in run.lives("NodeClaim"):
         deleted = life.first(is_terminating)
         end = run.end_of(life) if deleted is None else deleted.at
-        hours += max((end - life[0].at - run.cluster.lifetime) / HOUR, 0)
+        hours += max((end - life[0].at - max_age) / HOUR, 0)
     return hours
 
 
@@ -148,7 +160,9 @@ def measure(run: Timeline) -> Counter[str]:
         name: round(sum(outage.seconds for outage in down if outage.cause is cause))
         for cause, name in OUTAGE_BY_CAUSE.items()
     }
-    hours = sum((run.end_of(life) - life[0].at) / HOUR for life in run.lives("NodeClaim"))
+    claims = run.lives("NodeClaim")
+    hours = [(run.end_of(life) - life[0].at) / HOUR for life in claims]
+    cpus = (int(labels_of(life[-1].obj).get(INSTANCE_CPU, 0)) for life in claims)
     dead = sum(each.accepted for each in run.evictions_without_a_move)
     return Counter(
         {
@@ -164,7 +178,8 @@ def measure(run: Timeline) -> Counter[str]:
             BY_HAND: sum(drain.by_hand for drain in run.drains),
             EVICTIONS: len(run.stops) + dead,
             DEAD_EVICTIONS: dead,
-            NODE_HOURS: round(hours),
+            NODE_HOURS: round(sum(hours)),
+            CPU_HOURS: round(sumprod(cpus, hours)),
             OVER_MAX_AGE: round(_hours_over_max_age(run)),
             RETURNS: sum(move.returned is not None for move in run.moves),
             **by_cause,
@@ -183,12 +198,3 @@ def harm_by_workload(run: Timeline) -> dict[str, dict[str, int]]:
         if stop.forced:
             harm[stop.app][FORCED] += 1
     return {app: dict(counts) for app, counts in harm.items()}
-
-
-def missed_targets(ours: Counter[str], alone: Counter[str]) -> Iterator[str]:
-    """Yield each sum in which noderotation does not beat Karpenter alone as promised."""
-    for name in (OUTAGE, BY_DAY, KILLED):
-        if ours[name] >= alone[name]:
-            yield f"{name}: {ours[name]} is not below {alone[name]}"
-    if ours[FORCED] * alone[REPLACED] > alone[FORCED] * ours[REPLACED]:
-        yield "noderotation has more forced Pods for each replaced node"

@@ -70,7 +70,7 @@ def shop(
 
 @entry(BATCH, hour=(7, 13, 23), runs=(HOUR, 3 * HOUR), pods=(1, 2, 3))
 def reports(app: App, hour: int, runs: timedelta, pods: int) -> None:
-    """A daily Job, each of whose Pods needs a node of its own."""
+    """A daily Job with large Pods."""
     job = {"parallelism": pods, "completions": pods, "template": app.task(runs, "2500m")}
     spec = {"schedule": f"15 {hour} * * *", "jobTemplate": {"spec": job}}
     app.create("batch/v1", "CronJob", spec)

@@ -14,7 +14,7 @@ from tests.support.twin.apps import SMALL, App
 from tests.support.twin.clusters import HOUR, MINUTE, MONDAY, POOL, SYSTEM_POOL, Arrival, Cluster
 from tests.support.twin.measures import outages
 from tests.support.twin.moving_incidents import FIRST_IMAGE, Symptom
-from tests.support.twin.situations import recommended
+from tests.support.twin.situations import minimal
 from tests.support.twin.timeline import OWN_ALARM, Page, Timeline, is_service, is_serving
 
 BAD = "bad"
@@ -39,7 +39,7 @@ def database(name: str = DATABASE, cpu: str = SMALL, pool: str = POOL) -> Arriva
 def moving_cluster(*arrivals: Arrival, until: timedelta, **features: object) -> Cluster:
     """Return a cluster with nightly windows, whose web apps run on spot nodes."""
     system = database("system-db", pool=SYSTEM_POOL)
-    return replace(recommended(*arrivals, system, until=until, **features), spot_pools=(POOL,))
+    return replace(minimal(*arrivals, system, until=until, **features), spot_pools=(POOL,))
 
 
 def bad_image(

@@ -10,16 +10,11 @@ from typing import override
 from urllib.parse import urlsplit
 
 from hooks.cluster import transport
-from hooks.names import ROTATE_NOW, STATE
-from hooks.protocol.disruption import parse_disruption
-from hooks.protocol.policy import parse_policy
+from hooks.names import LAST_APPLIED, ROTATE_NOW, STATE
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
-from hooks.rotation.disruption.consolidation_pause import consolidation_pause
-from hooks.rotation.model.policy import Policy
 from noderotation.simulator.cluster.controller import Pace
-from noderotation.simulator.cluster.durations import timedelta_of
 from noderotation.simulator.cluster.karpenter.disruption.loops import END_LOOPS
-from noderotation.simulator.cluster.objects import annotations_of, is_terminating
+from noderotation.simulator.cluster.objects import annotations_of
 from noderotation.simulator.cluster.store.store import StoreEvent
 from noderotation.simulator.demo import installation
 from noderotation.simulator.verdict.queries import REPAIR, record_in
@@ -27,6 +22,7 @@ from tests.support.drain.graceful_drain import install_graceful_drain
 from tests.support.scenarios.manifests import Shape, node_class, node_pool
 from tests.support.scenarios.policies import stamp
 from tests.support.scenarios.stage import Object
+from tests.support.scenarios.wishes import CPU
 from tests.support.soak.lanes.direct import DirectStage
 from tests.support.twin import tuned
 from tests.support.twin.administrator import Administrator
@@ -63,7 +59,7 @@ def play(
 ) -> Timeline:
     """Return the history of the cluster. With ``exact``, no resync comes late, which takes minutes."""
     if setup is not Setup.NODEROTATION:
-        cluster = replace(cluster, reserve=timedelta(0), follows_status=False)
+        cluster = replace(cluster, follows_status=False)
     with (make_stage or TwinStage)(cluster) as stage, ExitStack() as stack:
         stage.cluster.clock.advance_to(MONDAY)
         for pool in cluster.pools:
@@ -79,38 +75,12 @@ def play(
         for arrival in cluster.arrivals:
             stage.cluster.at(MONDAY + arrival.after, partial(stage.begin, arrival))
         stage.run_until(cluster.end, exact=exact)
-        if setup is Setup.NODEROTATION and cluster.has_max_age:
-            cluster = _run_until_overdue_nodes_end(stage, cluster, exact=exact)
         return stage.timeline(cluster)
 
 
 def play_all(cluster: Cluster, *, exact: bool = False) -> dict[Setup, Timeline]:
-    """Return the histories of all set-ups. They last as long as the run with noderotation."""
-    ours = play(cluster, exact=exact)
-    others = (setup for setup in Setup if setup is not Setup.NODEROTATION)
-    return {Setup.NODEROTATION: ours} | {e: play(ours.cluster, e, exact=exact) for e in others}
-
-
-def _run_until_overdue_nodes_end(stage: TwinStage, cluster: Cluster, *, exact: bool) -> Cluster:
-    """Prolong the run until the nodes that are now past ``maxAge`` are drained, and return its cluster.
-
-    Otherwise an outage that the reserve only postpones could fall after the end of the run.
-    """
-    created_by = cluster.end - cluster.lifetime
-
-    def has_overdue_node() -> bool:
-        claims = stage.api.find("NodeClaim")
-        return any(time_of(each) <= created_by and not is_terminating(each) for each in claims)
-
-    def prolonged_by(span: timedelta) -> Cluster:
-        stage.run_until(cluster.end + span, exact=exact)
-        return replace(cluster, duration=cluster.duration + span)
-
-    if not has_overdue_node():
-        return cluster
-    while has_overdue_node() and cluster.end - cluster.expire_after <= created_by:
-        cluster = prolonged_by(6 * HOUR)
-    return prolonged_by((cluster.grace or HOUR) + 2 * HOUR)
+    """Return the histories of all set-ups."""
+    return {setup: play(cluster, setup, exact=exact) for setup in Setup}
 
 
 class TwinStage(DirectStage):
@@ -119,11 +89,12 @@ class TwinStage(DirectStage):
         self.deleted: set[str] = set()
         self.evictions: list[Eviction] = []
         self._administrator = Administrator(self, cluster)
-        self._windows, self._lifetime = cluster.windows, cluster.lifetime
+        self._windows = cluster.windows
+        self._lifetime = cluster.max_age or cluster.lifetime
         self._lead = 3 * HOUR * ("jobs" in cluster.features)
         self._changed = MONDAY
         self._moves = bool(cluster.spot_pools)
-        self._drift_deadline = cluster.features.get("drift", {}).get("deadline")
+        self._drift_deadline = cluster.drift_deadline
         self._next_scrape = MONDAY
         self._delay, self._waits_end = cluster.deregistration, set[datetime]()
         self.cluster.store.listeners.append(self._note_change)
@@ -230,7 +201,7 @@ class TwinStage(DirectStage):
         """Return whether the window follows the drift deadline of a node, and so is its last chance."""
         if self._drift_deadline is None:
             return False
-        drifted_by = window.end - timedelta_of(self._drift_deadline)
+        drifted_by = window.end - self._drift_deadline
         states = (claim.get("status", {}) for claim in self.api.find("NodeClaim"))
         drifts = (
             e for each in states for e in each.get("conditions", ()) if e["type"] == "Drifted"
@@ -247,36 +218,33 @@ class TwinStage(DirectStage):
 
 
 def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Object]:
-    is_managed = cluster.features.get("manageBudgets", False)
-    if setup is Setup.TUNED:
-        lifetime, drift_budgets = "Never", tuned.drift_budgets(cluster)
-    elif setup is Setup.ALONE:
-        lifetime, drift_budgets = go(cluster.lifetime), []
-    else:
-        lifetime, drift_budgets = go(cluster.expire_after), [] if is_managed else [DRIFT_BUDGET]
-    grace = None if cluster.grace is None else go(cluster.grace)
-    one_type = {"node.kubernetes.io/instance-type": ["c-4x-amd64-linux"]}
+    allowed = {
+        CPU: [str(cpus) for cpus in cluster.sizes],
+        "node.kubernetes.io/instance-type": [f"c-{cpus}x-amd64-linux" for cpus in cluster.sizes],
+    }
     if name in cluster.spot_pools:
-        one_type["karpenter.sh/capacity-type"] = ["spot"]
-    pool = node_pool(name, Shape(lifetime=lifetime, grace=grace, allowed=one_type))
+        allowed["karpenter.sh/capacity-type"] = ["spot"]
+    lifetime = "Never" if setup is Setup.TUNED else go(cluster.lifetime)
+    grace = None if cluster.grace is None else go(cluster.grace)
+    pool = node_pool(name, Shape(lifetime=lifetime, grace=grace, allowed=allowed))
     pool["metadata"]["annotations"] = {END_LOOPS: "true"}
     pool["spec"]["disruption"] = {
         "consolidationPolicy": cluster.consolidation,
         "consolidateAfter": cluster.consolidate_after,
-        "budgets": [*drift_budgets, {"nodes": "10%"}],
     }
-    if setup is Setup.NODEROTATION and cluster.pauses_consolidation and not is_managed:
-        pool["spec"]["disruption"]["budgets"] += _pause_budgets(cluster, pool)
+    blocks: list[Object] = []
+    if setup is Setup.TUNED:
+        blocks = tuned.drift_budgets(cluster)
+    elif setup is Setup.NODEROTATION and not cluster.spec["manageBudgets"]:
+        # The docs tell a user who keeps the budgets to write this one.
+        blocks = [DRIFT_BUDGET]
+    if blocks or cluster.lists_budgets:
+        pool["spec"]["disruption"]["budgets"] = [*blocks, {"nodes": "10%"}]
+        # `kubectl apply` leaves this trace of the manifest.
+        pool["metadata"]["annotations"][LAST_APPLIED] = json.dumps(pool)
     machines = node_class(name)
     machines["spec"]["image"] = "first"
     return machines, pool
-
-
-def _pause_budgets(cluster: Cluster, pool: Object) -> Sequence[Object]:
-    policy = parse_policy(_policy(cluster))
-    assert isinstance(policy, Policy)
-    pause = consolidation_pause(policy, cluster.grace, parse_disruption(pool), MONDAY)
-    return () if pause is None else pause.budgets
 
 
 def _policy(cluster: Cluster) -> Object:

@@ -8,11 +8,12 @@ from collections.abc import Callable, Iterator, Sequence
 from math import isinf
 from statistics import mean, median
 
-from tests.support.twin.clusters import Group, Setup
+from tests.support.twin.clusters import Setup
 from tests.support.twin.measures import (
     BRIEF_OUTAGE,
     BY_DAY,
     BY_HAND,
+    CPU_HOURS,
     DEAD_EVICTIONS,
     EVICTIONS,
     EXPIRED,
@@ -22,11 +23,10 @@ from tests.support.twin.measures import (
     NODE_HOURS,
     OUTAGE,
     OUTAGE_BY_CAUSE,
-    OVER_MAX_AGE,
     REPLACED,
     RETURNS,
 )
-from tests.support.twin.results import Result, sums
+from tests.support.twin.results import Result, by_group, sums
 from tests.support.twin.standstill import (
     ALERT_HOURS,
     ALL_PATCHED,
@@ -61,7 +61,6 @@ _OCCURRENCES: dict[str, tuple[str, Callable[[float], bool]]] = {
     "A page of noderotation that was not called for": (UNCALLED_PAGES, bool),
     "A command that a person had to run": (COMMANDS, bool),
     "An expired node": (EXPIRED, bool),
-    "A node over maxAge": (OVER_MAX_AGE, bool),
     "A forced Pod": (FORCED, bool),
     "A killed Job": (KILLED, bool),
 }
@@ -76,7 +75,7 @@ _SUMS = (
     COMMANDS,
     BY_HAND,
 )
-_SUMS_OF_NODES_AND_PODS = (KILLED, FORCED, EXPIRED, OVER_MAX_AGE, REPLACED, SPARE, NODE_HOURS)
+_SUMS_OF_NODES_AND_PODS = (KILLED, FORCED, EXPIRED, REPLACED, SPARE, NODE_HOURS, CPU_HOURS)
 _OUTLIERS = 3
 _NOTICEABLE = {OUTAGE: 60, KILLED: 1, FORCED: 1}
 """A workload is worse off if one of its measures is higher by this much."""
@@ -84,10 +83,7 @@ _NOTICEABLE = {OUTAGE: 60, KILLED: 1, FORCED: 1}
 
 def report(results: Sequence[Result]) -> Iterator[str]:
     """Yield the lines of a description and the tables for each group of clusters."""
-    for group in Group:
-        members = [each for each in results if each.group == group.value]
-        if not members:
-            continue
+    for group, members in by_group(results).items():
         yield from ("", f"## Group {group.value}")
         for part in (
             _description,
@@ -102,6 +98,52 @@ def report(results: Sequence[Result]) -> Iterator[str]:
     yield from ("", "## Outages of over an hour with noderotation", "")
     for result in results:
         yield from (f"seed {result.seed}: {outage}" for outage in result.long_outages)
+    yield from ("", "## All groups", "", *groups_table(results), "", *costs_table(results))
+
+
+def groups_table(results: Sequence[Result]) -> Iterator[str]:
+    """Yield a Markdown table with a row for each group. A cell has the figures of the three set-ups."""
+
+    def each_setup(figure: Callable[[list[float]], float], name: str, of: Sequence[Result]) -> str:
+        return " / ".join(_figure(figure([e.value(setup, name) for e in of])) for setup in Setup)
+
+    def over(limit: float) -> Callable[[list[float]], float]:
+        return lambda values: sum(value > limit for value in values)
+
+    yield from _header(
+        "Group",
+        "Clusters",
+        "Median seconds of outage",
+        f"{MISSING} in all",
+        "Clusters with over an hour of outage",
+        "With a page while nothing was down",
+        "With a workload worse off than with stock Karpenter",
+    )
+    for group, members in by_group(results).items():
+        yield _row(
+            f"`{group.value}`",
+            str(len(members)),
+            each_setup(median, OUTAGE, members),
+            each_setup(sum, MISSING, members),
+            each_setup(over(3600), OUTAGE, members),
+            each_setup(over(0), NEEDLESS_PAGES, members),
+            str(sum(has_a_workload_worse_off(each, Setup.ALONE) for each in members)),
+        )
+
+
+def costs_table(results: Sequence[Result]) -> Iterator[str]:
+    """Yield a Markdown table that sets each group's sums against stock Karpenter's, with its missed pages."""
+    names = (MISSING, PAGES, NODE_HOURS, CPU_HOURS)
+    yield from _header("noderotation / stock Karpenter", *names, "Seeds with a missed page")
+    for group, members in by_group(results).items():
+        ours, alone = sums(members, _OURS), sums(members, Setup.ALONE)
+        cells = [
+            f"{_figure(ours[name])} / {_figure(alone[name])}"
+            + (f" ({ours[name] / alone[name] - 1:+.1%})" if name != PAGES and alone[name] else "")
+            for name in names
+        ]
+        missed = ", ".join(str(each.seed) for each in members if each.missed_page)
+        yield _row(f"`{group.value}`", *cells, missed or "none")
 
 
 def headlines(results: Sequence[Result]) -> Iterator[str]:
@@ -129,7 +171,9 @@ def headlines(results: Sequence[Result]) -> Iterator[str]:
         slowest = max(nightly, key=lambda each: each.hours_to_patch)
         hours = f"{slowest.hours_to_patch:.1f} hours, in seed {slowest.seed}"
         yield f"Longest time to patch a movable node with nightly windows: {hours}"
-    yield f"{OVER_MAX_AGE}: {totals[OVER_MAX_AGE]:,}"
+    if with_bad_image := [each for each in results if each.missed_page is not None]:
+        where = clusters(lambda each: each.missed_page, with_bad_image)
+        yield f"The page for a bad image is missing, or over an hour late, in {where}"
     yield f"A workload is worse off than with {Setup.ALONE.value} in {clusters(is_worse_off)}"
     if measured := [each for each in results if each.has(MISSING)]:
         where = clusters(_misses_more_pods, measured)
@@ -208,8 +252,6 @@ def _row(*cells: str) -> str:
 
 def _description(results: Sequence[Result]) -> Iterator[str]:
     yield f"Clusters: {len(results)}"
-    for variant in sorted({each.variant for each in results} - {""}):
-        yield f"Forced settings: {variant}"
     yield f"{RETURNS}: {sums(results, _OURS)[RETURNS]}"
     for pools in sorted({each.pools for each in results}):
         alike = [each for each in results if each.pools == pools]

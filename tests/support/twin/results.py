@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -11,15 +11,13 @@ from tests.support.twin.clusters import Group, Setup
 from tests.support.twin.finishing_rules import hours_to_patch_movable_nodes, unfinished_business
 from tests.support.twin.measures import Outage, harm_by_workload, long_outages, measure
 from tests.support.twin.move_rules import limit_of
-from tests.support.twin.standstill import measure_standstill
+from tests.support.twin.standstill import has_missed_a_page, measure_standstill
 from tests.support.twin.timeline import Timeline, is_work, node_of
 from tests.support.twin.verdict import (
     breaches,
     healthy_pods_stopped_by_day,
     unrequested_starts_outside_windows,
 )
-
-_ORDINARY = (Group.ORDINARY, Group.STILL_ORDINARY)
 
 
 @dataclass(frozen=True)
@@ -39,8 +37,6 @@ class Result:
     """The value of each measure, by set-up."""
     harm: dict[str, dict[str, dict[str, int]]]
     """The measures that concern a single workload, by set-up and workload."""
-    variant: str = ""
-    """The name of the settings that were forced on the cluster."""
     long_outages: list[str] = field(default_factory=list)
     """One sentence for each outage of over an hour in the run with noderotation."""
     follows_status: bool = False
@@ -50,6 +46,8 @@ class Result:
     """The Ready Pods that those rotations stopped."""
     hours_to_patch: float = 0
     """The longest time for which noderotation left a node that could be moved on an outdated image."""
+    missed_page: bool | None = None
+    """Whether noderotation paged too late for a bad image, or never. It is None without such an image."""
 
     def has(self, name: str) -> bool:
         return all(name in each for each in self.measures.values())
@@ -61,7 +59,7 @@ class Result:
         return json.dumps(asdict(self)) + "\n"
 
 
-def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
+def result_of(runs: Mapping[Setup, Timeline]) -> Result:
     ours = runs[Setup.NODEROTATION]
     alone = runs[Setup.ALONE]
     cluster = alone.cluster
@@ -70,7 +68,7 @@ def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
     requests = (pod["spec"]["containers"][0]["resources"]["requests"] for pod in pods)
     requested = sum(amounts_of(each)["cpu"] for each in requests)
     allocatable = sum(amounts_of(node["status"]["allocatable"])["cpu"] for node in nodes)
-    is_ordinary = cluster.group in _ORDINARY and "drift" in cluster.features
+    unfinished = unfinished_business(ours) if cluster.group.is_ordinary else []
     return Result(
         seed=cluster.seed,
         group=cluster.group.value,
@@ -80,17 +78,17 @@ def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
         requested_share=float(requested / allocatable),
         windows_a_week=len(cluster.days),
         default_consolidation=cluster == cluster.with_default_consolidation(),
-        breaches=breaches(ours, alone) + (unfinished_business(ours) if is_ordinary else []),
+        breaches=breaches(ours, alone) + unfinished,
         measures={
             setup.value: {**measure(run), **measure_standstill(run)} for setup, run in runs.items()
         },
         harm={setup.value: harm_by_workload(run) for setup, run in runs.items()},
-        variant=variant,
         long_outages=[_describe(ours, outage) for outage in long_outages(ours)],
         follows_status=ours.cluster.follows_status,
         starts_outside_windows=len(unrequested_starts_outside_windows(ours)),
         stopped_by_day=len(healthy_pods_stopped_by_day(ours)),
         hours_to_patch=hours_to_patch_movable_nodes(ours),
+        missed_page=has_missed_a_page(ours),
     )
 
 
@@ -103,7 +101,13 @@ def read_results(files: Iterable[Path]) -> list[Result]:
     """Return the saved results. If several files have the same seed, the last file counts."""
     lines = (line for file in files for line in file.read_text().splitlines())
     by_seed = {result.seed: result for result in (Result(**json.loads(line)) for line in lines)}
-    return list(by_seed.values())
+    return [by_seed[seed] for seed in sorted(by_seed)]
+
+
+def by_group(results: Sequence[Result]) -> dict[Group, list[Result]]:
+    """Return the results of each group that has any."""
+    groups = {group: [each for each in results if each.group == group.value] for group in Group}
+    return {group: members for group, members in groups.items() if members}
 
 
 def sums(results: Iterable[Result], setup: Setup) -> Counter[str]:

@@ -1,7 +1,6 @@
 """Helpers for tests that write one cluster by hand."""
 
 from collections.abc import Callable
-from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
@@ -11,10 +10,11 @@ from tests.support.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, Arrival, C
 from tests.support.twin.measures import measure
 from tests.support.twin.playing import play
 from tests.support.twin.timeline import Timeline
-from tests.support.twin.variants import Variant
 from tests.support.twin.verdict import breaches
 
 NEVER = 1000 * DAY
+NO_SOAK = {"soak": "0s"}
+NO_DETACH = {"detachPods": False}
 
 
 def app(situation: Callable[..., None], after: timedelta = 14 * HOUR, **values: object) -> Arrival:
@@ -26,11 +26,12 @@ def singles(count: int, cpu: str = LARGE) -> list[Arrival]:
     return [Arrival(f"{cpu}-{n}", situation, 15 * HOUR + 5 * n * MINUTE) for n in range(count)]
 
 
-def recommended(*arrivals: Arrival, until: timedelta, **features: object) -> Cluster:
-    """Return a cluster with nightly windows and the recommended set-up, changed by ``features``."""
-    cluster = Cluster(arrivals, duration=until, lifetime=30 * DAY, days=EVERY_DAY)
-    cluster = Variant(recommended=True).applied_to(cluster).with_default_consolidation()
-    return replace(cluster, features=cluster.features | features)
+def minimal(*arrivals: Arrival, until: timedelta, **features: object) -> Cluster:
+    """Return a cluster with the default installation, whose policy has nightly windows and ``features``."""
+    cluster = Cluster(
+        arrivals, duration=until, lifetime=30 * DAY, days=EVERY_DAY, features=features
+    )
+    return cluster.with_default_installation().with_default_consolidation()
 
 
 def judged(cluster: Cluster) -> Timeline:

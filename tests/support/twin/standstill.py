@@ -21,11 +21,16 @@ from noderotation.simulator.cluster.store.storage import StoreEvent
 from tests.support.twin.clusters import DAY, HOUR
 from tests.support.twin.measures import MISSING, missing_pod_hours, outages
 from tests.support.twin.timeline import (
+    BAD_IMAGE,
     GOOD_IMAGE,
+    NEEDS,
     OWN_ALARM,
     Life,
     Page,
     Timeline,
+    breaks,
+    is_bad,
+    is_service,
     is_work,
     node_of,
     pool_of,
@@ -76,6 +81,34 @@ def uncalled_pages(run: Timeline) -> list[Page]:
     return uncalled
 
 
+def has_missed_a_page(run: Timeline) -> bool | None:
+    """Return whether noderotation paged for a bad image never, or over an hour after it first hit a Pod.
+
+    Return None if the cluster has no bad image.
+    """
+    is_released = any(
+        life.first(lambda each: BAD_IMAGE in annotations_of(each))
+        for life in run.lives("KWOKNodeClass")
+    )
+    if not is_released and not run.bad_nodes:
+        return None
+    pages = [e.at for e in run.pages if e.alert != OWN_ALARM and _has_bad_node(run, e)]
+    return not pages or any(min(pages) - hit > HOUR for hit in _hits_of_bad_nodes(run))
+
+
+def _hits_of_bad_nodes(run: Timeline) -> Iterator[datetime]:
+    """Yield when each Pod of a healthy service was first on a node that had a fault which breaks it."""
+    healthy = {app for app, number in run.declared(NEEDS).items() if int(number)}
+    for life in run.lives("Pod"):
+        pod = life[-1].obj
+        node = run.bad_nodes.get(node_of(pod))
+        if node is None or not is_service(pod) or namespace_of(pod) not in healthy:
+            continue
+        bound, spoiled = life.first(node_of), node.first(is_bad)
+        if bound and spoiled and spoiled.at < run.end_of(life) and breaks(node[-1].obj, pod):
+            yield max(bound.at, spoiled.at)
+
+
 def _has_bad_node(run: Timeline, page: Page) -> bool:
     # A return deletes the bad successor, and the alert fires a little later.
     lives = (life for life in run.bad_nodes.values() if pool_of(life[0].obj) == page.pool)
@@ -92,7 +125,7 @@ def _stuck_node_expires(run: Timeline, page: Page) -> bool:
         claim = life[-1].obj
         if claim["spec"]["expireAfter"] == "Never":
             continue
-        is_near = time_of(claim) + run.cluster.expire_after - page.at <= 3 * DAY
+        is_near = time_of(claim) + run.cluster.lifetime - page.at <= 3 * DAY
         if is_near and claim.get("status", {}).get("nodeName") in stuck:
             return True
     return False
@@ -200,8 +233,7 @@ class _Usage:
         for deployment, requests in self._requests.items():
             # The graceful drain's second Pod must not make its node look needed.
             wanted += islice(requests.values(), self._replicas.get(deployment))
-        needed = _nodes_needed(wanted, max(self._nodes.values(), default=Decimal(0)))
-        return max(len(self._nodes) - needed, 0)
+        return _unneeded_nodes(wanted, self._nodes.values())
 
 
 def _deployment_of(pod: Obj) -> str:
@@ -209,13 +241,14 @@ def _deployment_of(pod: Obj) -> str:
     return str(owner["name"].rpartition("-")[0]) if owner.get("kind") == "ReplicaSet" else ""
 
 
-def _nodes_needed(requests: Iterable[Decimal], allocatable: Decimal) -> int:
-    """Return how many nodes the Pods fill if each, from the largest on, takes the first node that fits."""
-    free: list[Decimal] = []
+def _unneeded_nodes(requests: Iterable[Decimal], nodes: Iterable[Decimal]) -> int:
+    """Return how many nodes stay empty if each Pod takes the first that fits, with the largest first."""
+    free = sorted(nodes, reverse=True)
+    used: set[int] = set()
     for request in sorted(requests, reverse=True):
         node = next((node for node, left in enumerate(free) if request <= left), None)
         if node is None:
-            free.append(allocatable - request)
-        else:
-            free[node] -= request
-    return len(free)
+            return 0
+        free[node] -= request
+        used.add(node)
+    return len(free) - len(used)

@@ -33,7 +33,7 @@ from noderotation.simulator.cluster.objects import (
 from noderotation.simulator.cluster.store.storage import StoreEvent
 from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.queries import anchors
-from tests.support.twin.clusters import POOL, Cluster
+from tests.support.twin.clusters import MINUTE, POOL, Cluster
 
 NEEDS = "example.com/needs"
 """On a Namespace: its workload is down while it has fewer Ready Pods than this."""
@@ -394,12 +394,15 @@ class Timeline:
 
     def is_in_last_window(self, claim: Obj, at: datetime) -> bool:
         """Return whether the last window before the NodeClaim's expiry has opened."""
-        return at >= self.cluster.last_window(time_of(claim) + self.cluster.expire_after).start
+        return at >= self.cluster.last_window(time_of(claim) + self.cluster.lifetime).start
 
     def is_past_drift_deadline(self, claim: Obj, at: datetime) -> bool:
+        """Return whether the NodeClaim has been Drifted for so long, and no halt has cost it a window."""
         if self.cluster.drift_deadline is None or not is_true(claim, "Drifted"):
             return False
-        return at >= changed_at(claim, "Drifted") + self.cluster.drift_deadline
+        opened = (start + MINUTE for start, _ in self.cluster.windows if start + MINUTE <= at)
+        lost = (each for each in opened if self.is_halted(each, pool_of(claim)))
+        return at >= max((changed_at(claim, "Drifted"), *lost)) + self.cluster.drift_deadline
 
     @cached_property
     def bad_nodes(self) -> dict[str, Life]:
@@ -424,7 +427,7 @@ class Timeline:
                 node,
                 deleted.at,
                 self.end_of(life),
-                time_of(deleted.obj) + self.cluster.expire_after,
+                time_of(deleted.obj) + self.cluster.lifetime,
                 ours=name_of(deleted.obj) in self._deleted,
                 rotated=name_of(deleted.obj) in self._deleted and not self._was_unused(deleted),
             )

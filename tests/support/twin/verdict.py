@@ -150,7 +150,7 @@ def _had_no_way_back(run: Timeline, stop: Stop, drain: Drain) -> bool:
 
     Only ``MoveFirst`` can go back then. See docs/reference/safety.md#other-settings.
     """
-    if run.cluster.features.get("strategy") == "MoveFirst" or run.is_blocked(stop.pod, drain.at):
+    if run.cluster.moves_first or run.is_blocked(stop.pod, drain.at):
         return False
     pods = run.before("Pod", stop.at, stop.app)
     began = drain.at.replace(microsecond=0)
@@ -262,7 +262,7 @@ def _is_only_witness_down(run: Timeline, pool: str, at: datetime) -> bool:
     Without a way back, that one Pod is enough, even if it can start on no node. See
     docs/reference/safety.md#halt-and-resume.
     """
-    if run.cluster.features.get("strategy") == "MoveFirst":
+    if run.cluster.moves_first:
         return False
     claims = (each for each in run.before("NodeClaim", at) if pool_of(each) == pool)
     new = {e.get("status", {}).get("nodeName") for e in claims if not is_true(e, "Drifted")}
@@ -325,10 +325,13 @@ def _must_await_a_soak(run: Timeline, rotation: Drain | Move) -> bool:
     The soak delays no such node. See docs/reference/safety.md#the-drift-soak.
     """
     cluster = run.cluster
-    if "soak" not in cluster.features.get("drift", {}):
+    if not cluster.has_soak:
         return False
     created = time_of(rotation.claim[0].obj)
-    return rotation.at < cluster.last_window(created + cluster.lifetime).start
+    due = cluster.last_window(created + (cluster.max_age or cluster.lifetime)).start
+    if cluster.spec["ageThreshold"] == "calendar" and cluster.max_age is None:
+        due = min(due, created + cluster.lifetime - min(7 * DAY, cluster.lifetime / 4))
+    return rotation.at < due
 
 
 def _is_healthy(pod: Obj) -> bool:
@@ -374,14 +377,10 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
         if _was_requested_now(run, drain, started):
             continue
         window = max(each for each in cluster.windows if each.start <= started)
-        may_follow_drift = cluster.features.get("rotateDrifted") or run.is_halted(
-            started, drain.pool
-        )
+        may_follow_drift = cluster.spec["rotateDrifted"] or run.is_halted(started, drain.pool)
         if may_follow_drift and is_true(drain.claim[-1].obj, "Drifted"):
             continue
-        ages = [cluster.expire_after]
-        if cluster.has_max_age:
-            ages.append(cluster.lifetime)
+        ages = filter(None, (cluster.lifetime, cluster.max_age))
         if drain.claim[0].at >= window.start:
             yield f"{drain} was rotated in the window of its creation"
         elif all(_gains_nothing(cluster, drain, window, age) for age in ages):
@@ -396,7 +395,7 @@ def _was_requested_now(run: Timeline, drain: Drain, started: datetime) -> bool:
 
 def _gains_nothing(cluster: Cluster, drain: Drain, window: Period, age: timedelta) -> bool:
     """Return whether the node had a later window before this age, and its successor has no later one."""
-    created = drain.deadline - cluster.expire_after
+    created = drain.deadline - cluster.lifetime
     own = cluster.last_window(created + age).start
     return window.start < own and cluster.last_window(drain.at + age).start <= own
 

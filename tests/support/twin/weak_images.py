@@ -12,7 +12,7 @@ from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import LARGE, SMALL, App
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
 from tests.support.twin.measures import outages
-from tests.support.twin.situations import app, recommended
+from tests.support.twin.situations import app, minimal
 from tests.support.twin.timeline import Timeline, is_service, is_serving, node_of
 
 WEAK_IMAGE = Arrival("weak", incidents.new_image, 20 * HOUR)
@@ -75,7 +75,7 @@ def weekend(
         app(fail_under_load, load, apps=fails, crashes=crashes),
         app(set_image, load + pin, image=image),
     )
-    return recommended(*workloads, *incident, until=load + lasts, **features)
+    return minimal(*workloads, *incident, until=load + lasts, **features)
 
 
 def each_of(count: int, situation: Callable[..., None], **values: object) -> list[Arrival]:

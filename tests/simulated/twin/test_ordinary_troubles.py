@@ -1,4 +1,4 @@
-"""Ordinary troubles under the recommended set-up, with Karpenter's default consolidation.
+"""Ordinary troubles under the minimal policy, with Karpenter's default consolidation.
 
 The workloads arrive on Monday afternoon, and there is a window every night from 01:00 to 05:00.
 """
@@ -16,7 +16,6 @@ from tests.support.twin import catalogue, incidents, ordinary
 from tests.support.twin.apps import SMALL, App
 from tests.support.twin.clusters import (
     DAY,
-    EVERY_DAY,
     HOUR,
     MINUTE,
     SECOND_POOL,
@@ -26,18 +25,16 @@ from tests.support.twin.clusters import (
 )
 from tests.support.twin.measures import OUTAGE, measure
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NEVER, app, singles
+from tests.support.twin.situations import NEVER, app, minimal, singles
 from tests.support.twin.standstill import hours_until_patched
 from tests.support.twin.timeline import Timeline, node_of
-from tests.support.twin.variants import Variant
 from tests.support.twin.verdict import breaches
 
 pytestmark = pytest.mark.slow
 
 
 def cluster_of(*arrivals: Arrival, until: timedelta, lifetime: timedelta = 30 * DAY) -> Cluster:
-    cluster = Cluster(arrivals, duration=until, lifetime=lifetime, days=EVERY_DAY)
-    return Variant(recommended=True).applied_to(cluster).with_default_consolidation()
+    return replace(minimal(*arrivals, until=until), lifetime=lifetime)
 
 
 def unpatched(run: Timeline) -> list[str]:
@@ -58,7 +55,7 @@ def test_a_healthy_neighbour_stays_while_the_moved_pods_cannot_pull_their_images
     pauses: bool,
 ) -> None:
     features = NEIGHBOURS.features | {"manageBudgets": pauses}
-    run = play(replace(NEIGHBOURS, features=features, pauses_consolidation=pauses))
+    run = play(replace(NEIGHBOURS, features=features))
     assert run.moves[0].returned
     assert_no_problems(breaches(run, run))
     assert measure(run)[OUTAGE] == 0
