@@ -7,6 +7,7 @@ from typing import Final
 from hooks.cluster.errors import ClusterError
 from hooks.prometheus import Prometheus
 from noderotation.doctor import permissions, servers, versions
+from noderotation.doctor.alerts import check_alerts
 from noderotation.doctor.descheduler import check_descheduler
 from noderotation.doctor.detached_pods import check_detached_pods
 from noderotation.doctor.dry_runs import check_dry_runs
@@ -14,6 +15,7 @@ from noderotation.doctor.hold_queries import check_hold_queries
 from noderotation.doctor.hook_calls import check_hook_calls
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.protection import check_protection
+from noderotation.doctor.protections_off import check_protections_off
 from noderotation.doctor.results import Outcome, Result, Status, run
 from noderotation.doctor.webhook import check_webhook
 
@@ -39,6 +41,8 @@ def run_checks(
     for name, check in (versions.CHECKS | servers.CHECKS | permissions.CHECKS).items():
         yield from run(name, partial(check, installation))
     yield from check_protection(installation, pools)
+    yield from check_protections_off(installation)
+    yield from run("alerts", partial(check_alerts, installation))
     yield from check_dry_runs(installation, pools)
     yield from run("detached-pods", partial(check_detached_pods, installation))
     yield from run("eviction-webhook", partial(check_webhook, installation))

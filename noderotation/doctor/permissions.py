@@ -3,8 +3,8 @@
 Each permission is one SubjectAccessReview, which the API server answers without storing it.
 """
 
-from collections.abc import Callable, Iterable
-from dataclasses import replace
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, replace
 from typing import Final
 
 from hooks import names
@@ -16,12 +16,51 @@ from noderotation.doctor import required_permissions as required
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.required_permissions import Permission
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
+from noderotation.forecast.parts_off import NO_EVICTIONS, NO_POD_PATCHES, NO_POOL_PATCHES
+from noderotation.forecast.protections import TurnedOff
 
-MOVE_FIRST_PARTS: Final = ("moveFirst.enabled=true", "manifests/permissions/move-first.yaml")
-"""The chart value and the folder of manifests that allow the hook server to evict Pods."""
-_BUDGETS_PARTS: Final = ("manageBudgets.enabled=true", "manifests/permissions/manage-budgets.yaml")
-DETACH_PARTS: Final = ("detachPods.enabled=true", "manifests/permissions/detach-pods.yaml")
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
+
+
+@dataclass(frozen=True, slots=True)
+class Declinable:
+    """A permission of the hook server that the user can decline."""
+
+    off: TurnedOff
+    needed: tuple[Permission, ...]
+    value: str
+    """The chart value that grants the permission."""
+    file: str
+    is_used_by: Callable[[Policy], bool]
+    setting: str
+    """What a policy has to write if the permission is declined."""
+
+
+EVICTIONS: Final = Declinable(
+    NO_EVICTIONS,
+    required.HOOK_SERVER_FOR_MOVES,
+    "moveFirst.enabled=true",
+    "manifests/permissions/move-first.yaml",
+    lambda policy: policy.move_first,
+    "strategy: Surge",
+)
+POOL_PATCHES: Final = Declinable(
+    NO_POOL_PATCHES,
+    required.HOOK_SERVER_FOR_BUDGETS,
+    "manageBudgets.enabled=true",
+    "manifests/permissions/manage-budgets.yaml",
+    lambda policy: policy.manage_budgets,
+    "manageBudgets: false",
+)
+POD_PATCHES: Final = Declinable(
+    NO_POD_PATCHES,
+    required.HOOK_SERVER_FOR_DETACH,
+    "detachPods.enabled=true",
+    "manifests/permissions/detach-pods.yaml",
+    lambda policy: policy.safety.detaches,
+    "safety.detachPods: false",
+)
+DECLINABLE: Final = (EVICTIONS, POOL_PATCHES, POD_PATCHES)
 
 
 def check_hook_server(installation: Installation, *, moves: bool = False) -> Outcome:
@@ -30,30 +69,36 @@ def check_hook_server(installation: Installation, *, moves: bool = False) -> Out
     if installation.has_graceful_drain:
         needed += required.HOOK_SERVER_FOR_DRAIN
         files += " and manifests/drain/rbac.yaml"
-    policies = _valid_policies(installation)
-    if moves or any(policy.move_first for policy in policies):
-        needed += required.HOOK_SERVER_FOR_MOVES
-        files += " and manifests/permissions/move-first.yaml"
-    if any(policy.manage_budgets for policy in policies):
-        needed += required.HOOK_SERVER_FOR_BUDGETS
-        files += " and manifests/permissions/manage-budgets.yaml"
-    if any(policy.safety.detaches for policy in policies):
-        needed += required.HOOK_SERVER_FOR_DETACH
-        files += " and manifests/permissions/detach-pods.yaml"
-    return _review(installation, installation.require_hook_server().user, needed, files)
+    policies = valid_policies(installation)
+    used = [
+        part
+        for part in DECLINABLE
+        if any(map(part.is_used_by, policies)) or (moves and part is EVICTIONS)
+    ]
+    return _review(installation, installation.require_hook_server().user, needed, files, used)
+
+
+def lacks(installation: Installation, needed: Iterable[Permission]) -> bool:
+    """Return whether the hook server lacks one of the permissions. Raise if that cannot be found out."""
+    user = installation.require_hook_server().user
+    return not all(is_allowed(installation, user, one) for one in needed)
 
 
 def lacks_permission(installation: Installation, needed: Iterable[Permission]) -> bool:
     """Return whether the hook server is known to lack one of the permissions."""
     try:
-        user = installation.require_hook_server().user
-        answers = [_ask(installation, user, one) for one in needed]
+        return lacks(installation, needed)
     except CannotCheck, ReadError:
         return False
-    return not all(answer.get("allowed") for answer in answers)
 
 
-def _valid_policies(installation: Installation) -> list[Policy]:
+def is_allowed(installation: Installation, user: str, permission: Permission) -> bool:
+    """Return whether a ServiceAccount has the permission."""
+    return bool(_ask(installation, user, permission).get("allowed"))
+
+
+def valid_policies(installation: Installation) -> list[Policy]:
+    """Return the RotationPolicies that are valid, or none if they cannot be listed."""
     try:
         policies = [parse_policy(one) for one in installation.policies]
     except ReadError:
@@ -95,8 +140,13 @@ def _refers_to_secret(controller: Json | None) -> bool:
 
 
 def _review(
-    installation: Installation, user: str, needed: Iterable[Permission], files: str
+    installation: Installation,
+    user: str,
+    needed: Iterable[Permission],
+    files: str,
+    used: Sequence[Declinable] = (),
 ) -> Outcome:
+    needed = (*needed, *(one for part in used for one in part.needed))
     statuses = {one: _ask(installation, user, one) for one in dict.fromkeys(needed)}
     missing = {one: status for one, status in statuses.items() if not status.get("allowed")}
     if not missing:
@@ -106,12 +156,14 @@ def _review(
     refusal = "; ".join(dict.fromkeys(filter(None, reasons))) or "allowed: false"
     message = f"{user} is not allowed to: {listed}."
     fix = f"Grant the roles in {files} to this ServiceAccount."
-    if MOVE_FIRST_PARTS[1] in files and missing.keys() <= set(required.HOOK_SERVER_FOR_MOVES):
-        fix = f"The strategy MoveFirst needs that. {installation.advice(*MOVE_FIRST_PARTS)}"
-    if missing.keys() <= set(required.HOOK_SERVER_FOR_BUDGETS):
-        fix = f"manageBudgets needs that. {installation.advice(*_BUDGETS_PARTS)}"
-    if DETACH_PARTS[1] in files and missing.keys() <= set(required.HOOK_SERVER_FOR_DETACH):
-        fix = f"safety.detachPods needs that. {installation.advice(*DETACH_PARTS)}"
+    if declined := [part for part in used if not missing.keys().isdisjoint(part.needed)]:
+        grant = installation.advice(
+            ",".join(part.value for part in declined), *(part.file for part in declined)
+        )
+        settings = " and ".join(f"`{part.setting}`" for part in declined)
+        choice = f"{grant} To do without that, write {settings} in your policies."
+        is_all = missing.keys() <= {one for part in declined for one in part.needed}
+        fix = choice if is_all else f"{fix} {choice}"
     if not missing.keys().isdisjoint(required.METACONTROLLER_FOR_TOKEN):
         fix += " docs/reference/security.md describes how to run Metacontroller without access to Secrets."
     if missing.keys() <= required.OPTIONAL:

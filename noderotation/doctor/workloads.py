@@ -28,12 +28,17 @@ def find(client: DryRunClient, path: str) -> Json | None:
 
 def selector_text(selector: Json) -> str:
     """Return the JSON of a label selector in the syntax of ``kubectl --selector``."""
+    return format_selector(parse_selector(selector))
+
+
+def parse_selector(selector: Json) -> Selector:
+    """Return a label selector that the API server has validated."""
     expressions = tuple(
         Requirement(entry["key"], entry["operator"], tuple(entry.get("values") or ()))
         for entry in selector.get("matchExpressions") or ()
     )
     labels = tuple((selector.get("matchLabels") or {}).items())
-    return format_selector(Selector(labels, expressions))
+    return Selector(labels, expressions)
 
 
 @dataclass(frozen=True)

@@ -37,21 +37,18 @@ class Release:
             words += ["--set", values]
         return shlex.join(words)
 
-    def advice(self, values: str, manifests: str) -> str:
+    def advice(self, values: str, *manifests: str) -> str:
         """Return a sentence on how to set chart values, or to apply the equivalent manifests."""
         if command := self.upgrade_command(values):
             return f"Run `{command}`."
         if self.manager:
-            return f"Set {values} in the chart's values, or let {self.manager} apply {manifests}."
-        return apply_advice(manifests)
-
-
-def apply_advice(manifests: str) -> str:
-    """Return a sentence on how to apply a file or a folder of manifests without Helm."""
-    if manifests == ALL_MANIFESTS:
-        # Applied directly, the folder would replace the user's image by the default.
-        return f"Apply your overlay of `{manifests}` without the patch that removes this part."
-    return f"Run `kubectl apply {'-f' if manifests.endswith('.yaml') else '-k'} {manifests}`."
+            paths = " and ".join(manifests)
+            return f"Set {values} in the chart's values, or let {self.manager} apply {paths}."
+        if ALL_MANIFESTS in manifests:
+            # Applied directly, that folder would replace the user's image by the default.
+            return f"Apply your overlay of `{ALL_MANIFESTS}` without the patch that changes this."
+        flags = (f"{'-f' if path.endswith('.yaml') else '-k'} {path}" for path in manifests)
+        return f"Run `kubectl apply {' '.join(flags)}`."
 
 
 def release_of(hook_server: Mapping[str, Any]) -> Release:

@@ -135,7 +135,9 @@ def test_a_working_installation_passes_before_any_policy_exists_and_nothing_chan
     status, results = doctor.run(wait=120)
     # Metacontroller has reported errors for the time in which no hook server ran.
     assert results.pop("sync-errors")["status"] in {"passed", "warning"}
-    assert [one for one in results.values() if one["status"] != "passed"] == []
+    # These tests install neither the graceful drain nor a Prometheus.
+    others = {name: one["status"] for name, one in results.items() if one["status"] != "passed"}
+    assert others == {"protections-off": "warning", "alerts": "warning"}
     assert {*DRY_RUNS, "hook-calls"} <= results.keys()
     assert status == 0
 

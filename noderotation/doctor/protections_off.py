@@ -1,0 +1,102 @@
+"""Names each protection that the user has turned off, in the installation or in a RotationPolicy.
+
+These are the user's choices, so they are warnings. A permission that a policy needs is not a choice, and
+``hook-server-permissions`` fails without it.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from hooks import names, settings
+from hooks.cluster.resources import Resource
+from noderotation.doctor.installation import Installation
+from noderotation.doctor.permissions import DECLINABLE, lacks, valid_policies
+from noderotation.doctor.results import Outcome, Result, passed, run, warning
+from noderotation.doctor.workloads import find
+from noderotation.forecast.parts_off import NO_DRAIN, NO_LAST_REPLICA
+from noderotation.forecast.protections import protections_off
+from noderotation.forecast.release import ALL_MANIFESTS
+
+_CHECK: Final = "protections-off"
+_FLOWSCHEMAS: Final = Resource("/apis/flowcontrol.apiserver.k8s.io/v1", "flowschemas")
+_OPTIONS: Final = {option.field: option for option in settings.OPTIONS}
+
+
+def check_protections_off(installation: Installation) -> list[Result]:
+    """Return a warning for each protection that is off, or one result that says that none is."""
+    results = [
+        result
+        for check in (_permissions, _graceful_drain)
+        for result in run(_CHECK, partial(check, installation))
+    ]
+    results += (Result(_CHECK, each) for each in _policies(installation))
+    return results or run(_CHECK, partial(_nothing_off, installation))
+
+
+def _nothing_off(installation: Installation) -> Outcome | None:
+    # Other checks report a missing installation, and a permission that a policy needs.
+    if installation.hook_server is None or any(lacks(installation, e.needed) for e in DECLINABLE):
+        return None
+    return passed("No protection is turned off.")
+
+
+def _permissions(installation: Installation) -> Outcome | None:
+    if installation.hook_server is None:
+        return None
+    policies = valid_policies(installation)
+    declined = [
+        part
+        for part in DECLINABLE
+        if not any(map(part.is_used_by, policies)) and lacks(installation, part.needed)
+    ]
+    if not declined:
+        return None
+    return warning(
+        " ".join(part.off.sentence for part in declined),
+        installation.advice(
+            ",".join(part.value for part in declined), *(part.file for part in declined)
+        ),
+    )
+
+
+def _graceful_drain(installation: Installation) -> Outcome | None:
+    if installation.hook_server is None:
+        return None
+    if not installation.has_graceful_drain:
+        return warning(
+            NO_DRAIN.sentence,
+            installation.advice("drain.enabled=true", ALL_MANIFESTS),
+        )
+    server = installation.eviction_server
+    if server is None:
+        return None
+    off = {}
+    if server.setting(_OPTIONS["protect_last_replica"]) != names.TRUE:
+        off["drain.protectLastReplica=true"] = NO_LAST_REPLICA.sentence
+    if key := server.setting(_OPTIONS["enabled_annotation"]):
+        off["drain.enabledAnnotation="] = (
+            f"The graceful drain is off for every Deployment without the annotation {key}."
+        )
+    if find(installation.client, _FLOWSCHEMAS.object_path(names.EVICTION_SERVER)) is None:
+        off["drain.flowSchema=true"] = (
+            "The graceful drain has no FlowSchema, so it can let evictions through if the API server"
+            " is busy."
+        )
+    if not off:
+        return None
+    return warning(" ".join(off.values()), installation.advice(",".join(off), ALL_MANIFESTS))
+
+
+def _policies(installation: Installation) -> Iterator[Outcome]:
+    for policy in valid_policies(installation):
+        if off := protections_off(policy):
+            yield warning(
+                " ".join(
+                    (
+                        f"RotationPolicy {policy.name} turns protections off.",
+                        *(each.sentence for each in off),
+                    )
+                ),
+                "Remove these settings from the policy, unless you need them.",
+            )
