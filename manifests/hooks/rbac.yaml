@@ -106,6 +106,10 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [csinodes]
     verbs: [get]
+  # The hook server leaves Drifted nodes to Karpenter if their EC2NodeClass patches them in place.
+  - apiGroups: [karpenter.k8s.aws]
+    resources: [ec2nodeclasses]
+    verbs: [get]
   # The hook server checks whether the graceful drain is installed. The graceful drain can move a Deployment's
   # only Pod even if a PodDisruptionBudget never allows its eviction.
   - apiGroups: [metacontroller.k8s.io]

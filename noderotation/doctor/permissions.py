@@ -63,13 +63,15 @@ POD_PATCHES: Final = Declinable(
 DECLINABLE: Final = (EVICTIONS, POOL_PATCHES, POD_PATCHES)
 
 
-def check_hook_server(installation: Installation, *, moves: bool = False) -> Outcome:
-    """Review the hook server's permissions. ``moves`` adds those for a future MoveFirst policy."""
+def check_hook_server(
+    installation: Installation, *, moves: bool = False, policies: Sequence[Policy] = ()
+) -> Outcome:
+    """Review the hook server's permissions, also for future ``policies``, or one that ``moves`` Pods."""
     needed, files = required.HOOK_SERVER, "manifests/hooks/rbac.yaml"
     if installation.has_graceful_drain:
         needed += required.HOOK_SERVER_FOR_DRAIN
         files += " and manifests/drain/rbac.yaml"
-    policies = valid_policies(installation)
+    policies = (*policies, *valid_policies(installation))
     used = [
         part
         for part in DECLINABLE

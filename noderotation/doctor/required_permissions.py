@@ -66,6 +66,7 @@ HOOK_SERVER: Final = (
     *_rule("get", "batch", "jobs"),
     *_rule("get", "", "persistentvolumeclaims persistentvolumes"),
     *_rule("get", "storage.k8s.io", "csinodes"),
+    *_rule("get", "karpenter.k8s.aws", "ec2nodeclasses"),
     *_rule("get", _METACONTROLLER, "decoratorcontrollers", name=names.DRAIN_CONTROLLER),
     *_rule("create list", "events.k8s.io", "events", names.EVENT_NAMESPACE),
 )
@@ -128,6 +129,7 @@ OPTIONAL: Final = frozenset(
         *_rule("list", "apps", "daemonsets"),
         *_rule("get", "", "persistentvolumeclaims persistentvolumes"),
         *_rule("get", "storage.k8s.io", "csinodes"),
+        *_rule("get", "karpenter.k8s.aws", "ec2nodeclasses"),
         *_rule("get", _METACONTROLLER, "decoratorcontrollers", name=names.DRAIN_CONTROLLER),
         *_rule("update", _KARPENTER, "nodepools/finalizers"),
         *_rule("patch", "", "pods", names.NAMESPACE),

@@ -81,7 +81,8 @@ def plane(registry: Registry) -> Iterator[ControlPlane]:
 @pytest.fixture(scope="session")
 def chart_values() -> Sequence[str]:
     """Further values of the chart, each as ``key=value``. A module can override this fixture."""
-    return ()
+    # The tests of the pre-pull measure how long a single replica is down.
+    return ("drain.enabled=false",)
 
 
 @pytest.fixture(scope="session")
@@ -96,6 +97,7 @@ def history(
         *(str(needs.helm()), "install", "noderotation", ROOT / "charts" / "noderotation"),
         *(f"--kubeconfig={plane.kubeconfig}", f"--namespace={SYSTEM}", "--wait", "--timeout=3m"),
         f"--set=image.repository={registry.fast}/{HOOKS},replicas=1",
+        "--set=metacontroller.install=false",
         f"--set=placeholderImage={registry.fast}/pause:1",
         "--set-string=image.tag=1",
         *(f"--set={value}" for value in chart_values),

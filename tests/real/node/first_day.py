@@ -53,8 +53,8 @@ def push_metacontroller(registry: Registry) -> str:
     libraries = re.findall(r"/\S+", output("sh", "-c", 'ldd "$0" || true', program))
     files = {path.lstrip("/"): Path(path).read_bytes() for path in libraries}
     files["usr/bin/metacontroller"] = program.read_bytes()
-    registry.push_files("metacontroller", files, [], tag="v4.17.2")
-    return f"{registry.fast}/metacontroller:v4.17.2"
+    registry.push_files("metacontroller", files, [], tag="v4.22.8")
+    return f"{registry.fast}/metacontroller:v4.22.8"
 
 
 def create_nodepool(api: Api, registry: Registry) -> None:
@@ -64,7 +64,6 @@ def create_nodepool(api: Api, registry: Registry) -> None:
     app = lodgers(POOL, "app", "100m")
     app["spec"]["template"]["spec"]["containers"][0]["image"] = f"{registry.fast}/pause:1"
     api.apply_objects(node_class(POOL), app)
-    # `suggest --apply` edits no field that a manifest has applied.
     api.kubectl("create", "--filename=-", given=json.dumps(pool))
     wait_until("the app runs", lambda: bool(hosts(api)), PATIENCE)
 
@@ -92,13 +91,13 @@ def purposes(api: Api) -> list[str]:
     return [each.purpose for each in parse_disruption(api.get("NodePool", POOL)).own]
 
 
-def test_three_commands_a_rotation_and_the_removal(
+def test_the_installation_a_rotation_and_the_removal(
     plane: ControlPlane, registry: Registry, user: Shell
 ) -> None:
     api = plane.api
     create_nodepool(api, registry)
     budgets = api.get("NodePool", POOL)["spec"]["disruption"]["budgets"]
-    build, install, suggest = (block.strip() for block in blocks(PAGE, "sh", "Install"))
+    build, install, policy, _ = (block.strip() for block in blocks(PAGE, "sh", "Install"))
     export, make = build.replace(NAME, f"{registry.fast}/pushed").splitlines()
 
     def run(commands: str) -> str:
@@ -111,17 +110,21 @@ def test_three_commands_a_rotation_and_the_removal(
     run(f'buildah tag "$({built})" "$IMAGE:{VERSION}-{architecture}"')
     assert make == "make cli image push"
     run(f"make push BUILDER=buildah ARCH={architecture} ARGS=--tls-verify=false")
-    mirrors = f"--set placeholderImage={registry.fast}/pause:1"
-    mirrors += f",metacontroller.image={push_metacontroller(registry)}"
-    mirrors += f",env.NODEROTATION_BUDGET_LEASE={LEASE:.0f}s"
+    # The checkout is read-only here, so `make cli` could not write this registry into the chart.
+    mirrors = (
+        f"--set image.repository=$IMAGE,placeholderImage={registry.fast}/pause:1"
+        f",metacontroller.image={push_metacontroller(registry)}"
+        f",env.NODEROTATION_BUDGET_LEASE={LEASE:.0f}s"
+    )
     assert run(f"{install} {mirrors}").startswith("NAME: noderotation"), "Helm prints no warning"
 
-    suggest = suggest.replace("Europe/Berlin", zone_at(NOON)) + " --yes"
-    run(suggest)
+    policy = policy.replace("Europe/Berlin", zone_at(NOON))
+    run(policy)
+    wait_until("drift is blocked", lambda: bool(purposes(api)), PATIENCE)
     checks = json.loads(user.run(f"{export}; noderotation doctor --output json"))["checks"]
-    assert [each for each in checks if each["status"] != "passed"] == []
+    assert [each["check"] for each in checks if each["status"] != "passed"] == ["alerts"]
     applied = generations(api)
-    run(suggest)
+    run(policy)
     assert generations(api) == applied
     assert purposes(api) == ["drift", "windows"]
 
@@ -142,7 +145,7 @@ def test_three_commands_a_rotation_and_the_removal(
     assert "not " not in run("noderotation status").partition("POOL")[0]
 
     # A successor is protected until the cooldown ends. After an uninstall, only `sweep` would release it.
-    api.patch("RotationPolicy", "suggested", {"spec": {"surge": {"cooldownAfter": "30s"}}})
+    api.patch("RotationPolicy", "nightly", {"spec": {"surge": {"cooldownAfter": "30s"}}})
     wait_until("the successor is released", lambda: not protected_nodes(api), PATIENCE)
     drifted = claims(api)
     api.patch("NodePool", POOL, {"spec": {"template": {"metadata": {"labels": {"new": "yes"}}}}})

@@ -55,7 +55,7 @@ def shell(tmp_path_factory: pytest.TempPathFactory) -> Shell:
     files = "git ls-files -z --cached --others --exclude-standard ':!tests'"
     Shell(ROOT, ()).run(f"{files} | xargs -0 cp --parents --no-dereference -t '{copy}'")
     commit(copy, f"v{VERSION}")
-    Shell(copy, ()).run("make chart")
+    Shell(copy, ()).run(f"make chart IMAGE={NAME}")
 
     remote = kustomization(ROOT / "prerequisites" / "metacontroller")["resources"][0]
     address, _, rest = remote.rpartition("//")

@@ -18,10 +18,11 @@ import yaml
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
 from noderotation.simulator.cluster.karpenter.disruption.budgets import allowed
+from tests.support.checkout import ROOT
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.shapes import node
 from tests.support.real.shipped.following import NOON, zone_at
-from tests.support.real.shipped.shell import Failed, Shell, blocks
+from tests.support.real.shipped.shell import Shell, blocks
 from tests.support.scenarios import manifests
 from tests.support.waiting import wait_until
 
@@ -174,7 +175,10 @@ def test_the_example_of_the_guide(workspace: Workspace, plane: ControlPlane) -> 
     workspace.write("noderotation_override.tf.json", json.dumps(override))
     workspace.write("noderotation.tf", release)
     workspace.apply()
-    shell.run(f"noderotation suggest --timezone {zone_at(NOON)} >policy.yaml")
+    example = yaml.safe_load((ROOT / "examples" / "policy.yaml").read_text())
+    example["spec"]["nodePoolSelector"] = {"matchLabels": {"pool": POOL}}
+    example["spec"]["maintenanceWindows"][0]["timezone"] = zone_at(NOON)
+    workspace.write("policy.yaml", yaml.safe_dump(example))
     workspace.write("policy.tf", policy)
     workspace.apply()
     wait_until("drift is blocked", lambda: bool(parse_disruption(workspace.stored()).own), 120)
@@ -186,8 +190,6 @@ def test_the_example_of_the_guide(workspace: Workspace, plane: ControlPlane) -> 
         assert "not protected" not in shell.run("noderotation status")
         workspace.await_renewal()
 
-        with pytest.raises(Failed, match=r"(?s)status 3.*Terraform manages NodePool api.*1392h"):
-            shell.run("noderotation suggest --apply --add-reserve --yes")
         workspace.write("nodepool.yaml", nodepool(102, expireAfter="1392h"))
         workspace.apply()
         shell.run("kubectl wait nodeclaims --all --for=condition=Drifted --timeout=2m")

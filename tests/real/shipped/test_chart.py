@@ -1,7 +1,9 @@
 """The chart renders what kustomize renders, and each value reaches its place."""
 
 import base64
+import json
 import re
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -11,9 +13,24 @@ import yaml
 from hooks import names
 from hooks.protocol.drain_settings import parse_namespace_selector
 from hooks.rotation.model.selectors import matches
+from tests.support.compatibility.releases import files
+from tests.support.hook_calls.mergepatch import merged
 from tests.support.real.shipped.rendered import by_name
 from tests.support.real.shipped.shell import VERSION, Failed, Shell, blocks
-from tests.support.repository.manifest_files import EVICTION, HOOKS, SYSTEM, metacontroller_affinity
+from tests.support.repository.manifest_files import (
+    DETACH_PODS,
+    DRAIN,
+    EVICTION,
+    HOOKS,
+    MANAGE_BUDGETS,
+    MANIFESTS,
+    MOVE_FIRST,
+    OVERLAYS,
+    SYSTEM,
+    metacontroller_affinity,
+    objects_of,
+    the,
+)
 
 CHART = "charts/noderotation"
 PEM = "-----BEGIN CERTIFICATE-----\n"
@@ -27,56 +44,170 @@ SPREAD = {
     "maxSkew": 1,
     "whenUnsatisfiable": "DoNotSchedule",
 }
+OFF = {"enabled": False}
 EVERYTHING: dict[str, Any] = {
-    "drain": {**ON, "flowSchema": True},
+    "drain": {},
     "monitoring": ON,
-    "moveFirst": ON,
-    "manageBudgets": ON,
-    "detachPods": ON,
     "policies": {"api": {"nodePoolSelector": {}, "maintenanceWindows": []}},
 }
+WITH_OPERATOR = f"{CHART} --api-versions monitoring.coreos.com/v1"
+PERMISSIONS = {"moveFirst": MOVE_FIRST, "manageBudgets": MANAGE_BUDGETS, "detachPods": DETACH_PODS}
+STORED = [
+    pytest.param(record["defaults"], values, id=f"{path.parent.name}: {title}")
+    for path in files("helm.json")
+    for record in [json.loads(path.read_text())]
+    for title, values in record["releases"].items()
+]
+"""The defaults of each released chart, and the values that its releases have stored."""
 
 
 def render(shell: Shell, values: dict[str, Any], chart: str = CHART) -> dict[str, Any]:
     return by_name(shell.run(f"helm template noderotation {chart} -f -", yaml.safe_dump(values)))
 
 
+def keys_of(objects: Iterable[Any]) -> set[str]:
+    return {f"{one['kind']}/{one['metadata']['name']}" for one in objects}
+
+
+def notes(shell: Shell, values: dict[str, Any]) -> str:
+    command = "helm install noderotation build/chart --dry-run=client --output=json -f -"
+    return " ".join(json.loads(shell.run(command, yaml.safe_dump(values)))["info"]["notes"].split())
+
+
 @pytest.mark.parametrize(
-    ("overlay", "values"),
+    ("overlay", "chart", "values"),
     [
-        ("", {}),
-        ("monitoring", {"monitoring": ON}),
-        ("move-first", {"moveFirst": ON}),
-        ("manage-budgets", {"manageBudgets": ON}),
-        ("detach-pods", {"detachPods": ON}),
-        ("recommended", {"recommended": True, "drain": {}}),
-        ("drain-cert-manager drain-flowschema", {"drain": {**ON, "flowSchema": True}}),
-        ("drain-own-certificates", {"drain": {**ON, "certificate": "own", "caBundle": PEM}}),
+        ({}, CHART, {}),
+        ({"resources": ["../manifests", "../manifests/overlays/monitoring"]}, WITH_OPERATOR, {}),
+        (
+            {"components": ["../manifests/overlays/drain-own-certificates"]},
+            CHART,
+            {"drain": {"certificate": "own", "caBundle": PEM}},
+        ),
     ],
 )
 def test_it_has_the_objects_of_the_manifests(
-    shell: Shell, overlay: str, values: dict[str, Any]
+    shell: Shell, overlay: dict[str, Any], chart: str, values: dict[str, Any]
 ) -> None:
     shell.run(f"helm lint --strict {CHART} -f -", yaml.safe_dump(values))
-    expected = by_name(shell.run("kubectl kustomize manifests"))
-    for one in overlay.split():
-        expected |= by_name(shell.run(f"kubectl kustomize manifests/overlays/{one}"))
-    found = render(shell, values)
-    # What those who use kustomize do by hand.
+    script = "mkdir -p same; cat >same/kustomization.yaml; kubectl kustomize same"
+    expected = by_name(shell.run(script, yaml.safe_dump({"resources": ["../manifests"]} | overlay)))
+    expected |= by_name(shell.run("kubectl kustomize manifests/overlays/metacontroller-rights"))
+    found = render(shell, values, chart)
+    # What those who use kustomize do by hand, or get from prerequisites/.
     assert len(base64.b64decode(found.pop("Secret/noderotation-hook-token")["data"]["token"])) == 64
+    for kind in ("Namespace", "ServiceAccount", "StatefulSet"):
+        del found[f"{kind}/metacontroller"]
+    for plural in ("compositecontrollers", "controllerrevisions", "decoratorcontrollers"):
+        del found[f"CustomResourceDefinition/{plural}.metacontroller.k8s.io"]
     for crd in (found[f"CustomResourceDefinition/{plural}.noderotation.io"] for plural in CRDS):
         assert crd["metadata"]["annotations"].pop("helm.sh/resource-policy") == "keep"
-    for name in (HOOKS, EVICTION) if "drain" in values else ():
-        pod = found[f"Deployment/{name}"]["spec"]["template"]
+    for pod in pod_templates(found):
         assert list(pod["metadata"].pop("annotations")) == ["checksum/drain"]
-    if "own" in overlay:
-        (webhook,) = found["ValidatingWebhookConfiguration/graceful-drain"]["webhooks"]
+    if values:
+        (webhook,) = found[WEBHOOK]["webhooks"]
         assert base64.b64decode(webhook["clientConfig"].pop("caBundle")).decode() == PEM
     assert found == expected
 
 
+@pytest.mark.parametrize("part", PERMISSIONS)
+def test_a_value_declines_only_its_permission(shell: Shell, part: str) -> None:
+    assert render(shell, {}).keys() - render(shell, {part: OFF}).keys() == keys_of(
+        PERMISSIONS[part]
+    )
+    assert f"are off, because their values are false: {part}.enabled: " in notes(shell, {part: OFF})
+
+
+def test_values_decline_the_graceful_drain_and_its_parts(shell: Shell) -> None:
+    whole = render(shell, {}).keys()
+    for_metacontroller = yaml.safe_load_all(
+        (OVERLAYS / "metacontroller-rights/drain.yaml").read_text()
+    )
+    drain = keys_of((*DRAIN, *objects_of(MANIFESTS / "certificate"), *for_metacontroller))
+    assert whole - render(shell, {"drain": OFF}).keys() == drain
+    level = {f"{kind}/{EVICTION}" for kind in ("FlowSchema", "PriorityLevelConfiguration")}
+    assert whole - render(shell, {"drain": {"flowSchema": False}}).keys() == level
+    assert "drain.enabled: " in notes(shell, {"drain": OFF})
+    assert "drain.protectLastReplica: " in notes(shell, {"drain": {"protectLastReplica": False}})
+    assert "are off" not in notes(shell, {})
+
+
+@pytest.mark.parametrize(
+    ("kinds", "values", "has_alerts"),
+    [
+        ("PrometheusRule ServiceMonitor", {}, True),
+        ("PrometheusRule ServiceMonitor", {"monitoring": OFF}, False),
+        ("ServiceMonitor", {}, False),
+    ],
+)
+def test_the_alerts_follow_the_kinds_that_argo_cd_passes(
+    shell: Shell, kinds: str, values: dict[str, Any], has_alerts: bool
+) -> None:
+    served = "".join(f",monitoring.coreos.com/v1/{kind}" for kind in kinds.split())
+    assert (
+        "PrometheusRule/noderotation" in render(shell, values, WITH_OPERATOR + served)
+    ) is has_alerts
+
+
+def test_without_the_operator_the_notes_say_that_nobody_is_paged(shell: Shell) -> None:
+    assert "Nobody is paged if a new image fails, because the cluster has no" in notes(shell, {})
+
+
+def test_argo_cd_must_be_told_who_runs_metacontroller(shell: Shell) -> None:
+    chart = f"{CHART} --api-versions metacontroller.k8s.io/v1alpha1"
+    with pytest.raises(Failed, match=r"Set metacontroller\.install=false if you run it yourself"):
+        render(shell, {}, chart)
+    for install in (True, False):
+        found = render(shell, {"metacontroller": {"install": install}}, chart)
+        assert ("StatefulSet/metacontroller" in found) is install
+
+
+@pytest.mark.parametrize("tag", ["", "1.10"])
+def test_make_chart_writes_the_image_into_the_values(shell: Shell, tag: str) -> None:
+    make = f"make --silent chart IMAGE=example.com:5000/ours TAG={tag}"
+    script = f"trap 'make --silent chart' EXIT; {make}; helm template build/chart"
+    images = {
+        pod["spec"]["containers"][0]["image"] for pod in pod_templates(by_name(shell.run(script)))
+    }
+    assert images == {f"example.com:5000/ours:{tag or VERSION}"}
+
+
+@pytest.mark.parametrize("variable", ["IMAGE=example.com/ours:1", "IMAGE='a b'", "TAG=a/b"])
+def test_make_chart_refuses_an_invalid_image(shell: Shell, variable: str) -> None:
+    with pytest.raises(Failed, match=f"\n{variable.partition('=')[0]} '"):
+        shell.run(f"make --silent chart {variable}")
+
+
+@pytest.mark.parametrize(("defaults", "values"), STORED)
+def test_stored_values_get_every_protection_that_they_do_not_decline(
+    shell: Shell, defaults: dict[str, Any], values: dict[str, Any]
+) -> None:
+    """This is what `helm upgrade --reset-then-reuse-values` renders."""
+    del defaults
+    found = render(shell, values)
+    for part, objects in PERMISSIONS.items():
+        assert (keys_of(objects) <= found.keys()) is (values.get(part) != OFF)
+    assert keys_of(DRAIN) <= found.keys()
+    assert found["ConfigMap/noderotation-drain"]["data"]["protectLastReplica"] == "true"
+
+
+@pytest.mark.parametrize(("defaults", "values"), STORED)
+def test_reused_defaults_keep_what_the_release_had(
+    shell: Shell, defaults: dict[str, Any], values: dict[str, Any]
+) -> None:
+    """This is what `helm upgrade --reuse-values` renders, or a full copy of the old values.yaml."""
+    reused = merged(defaults, values)
+    found, printed = render(shell, reused), notes(shell, reused)
+    for part, objects in (PERMISSIONS | {"drain": [the("Deployment", SYSTEM, EVICTION)]}).items():
+        had_it = reused["recommended"] or reused[part]["enabled"]
+        assert (keys_of(objects) <= found.keys()) is had_it
+        assert (f"{part}.enabled: " not in printed) is had_it
+    assert ("also set recommended=false" in printed) is reused["recommended"]
+    assert ("StatefulSet/metacontroller" in found) is reused["metacontroller"]["install"]
+
+
 def test_metacontroller_keeps_its_empty_preference(shell: Shell) -> None:
-    found = render(shell, {"metacontroller": {"install": True}})
+    found = render(shell, {})
     pod = found["StatefulSet/metacontroller"]["spec"]["template"]["spec"]
     assert pod["affinity"] == metacontroller_affinity()
 
@@ -89,8 +220,7 @@ def test_a_policy_with_move_first_brings_the_permission_to_evict(
     shell: Shell, strategy: dict[str, str], may_evict: bool
 ) -> None:
     spec: dict[str, Any] = {"nodePoolSelector": {}, "maintenanceWindows": []}
-    # `helm upgrade --reuse-values` from an older release leaves moveFirst unset.
-    found = render(shell, {"moveFirst": None, "policies": {"a": spec | strategy, "b": spec}})
+    found = render(shell, {"moveFirst": OFF, "policies": {"a": spec | strategy, "b": spec}})
     assert (f"ClusterRoleBinding/{names.EVICTION_ROLE}" in found) is may_evict
 
 
@@ -143,20 +273,20 @@ def test_unusable_values_for_on_call_are_refused(
 def test_a_generated_certificate_is_installed_like_ones_own(shell: Shell) -> None:
     values = {"token": {"create": False}}
     found = render(shell, {**values, "drain": {**ON, "certificate": "generated"}})
-    files = found.pop("Secret/noderotation-eviction-tls")["data"]
-    assert files.keys() == {"ca.crt", "tls.crt", "tls.key"}
-    own = {**ON, "certificate": "own", "caBundle": base64.b64decode(files["ca.crt"]).decode()}
+    data = found.pop("Secret/noderotation-eviction-tls")["data"]
+    assert data.keys() == {"ca.crt", "tls.crt", "tls.key"}
+    own = {**ON, "certificate": "own", "caBundle": base64.b64decode(data["ca.crt"]).decode()}
     assert found == render(shell, {**values, "drain": own})
 
 
 def test_without_secret_access_no_controller_object_refers_to_the_token(shell: Shell) -> None:
     overlay = {
-        "resources": ["../manifests", "../manifests/overlays/drain-cert-manager"],
+        "resources": ["../manifests"],
         "components": ["../manifests/overlays/without-secret-access"],
     }
     script = "mkdir -p bare; cat >bare/kustomization.yaml; kubectl kustomize bare"
     expected = by_name(shell.run(script, yaml.safe_dump(overlay)))
-    found = render(shell, {"drain": ON, "metacontroller": {"readsSecrets": False}})
+    found = render(shell, {"metacontroller": {"install": False, "readsSecrets": False}})
     controllers = [name for name in found if "Controller/" in name]
     assert len(controllers) == 3
     for name in controllers:
@@ -166,7 +296,7 @@ def test_without_secret_access_no_controller_object_refers_to_the_token(shell: S
 
 def test_its_package_stands_alone(shell: Shell, tmp_path: Path) -> None:
     shell.run(f"helm package {CHART} --destination {tmp_path}")
-    values = {"drain": ON, "monitoring": ON, "token": {"create": False}}
+    values = {"monitoring": ON, "token": {"create": False}}
     assert render(shell, values, f"{tmp_path}/noderotation-{VERSION}.tgz") == render(shell, values)
 
 
@@ -218,15 +348,18 @@ def test_values_reach_both_servers(shell: Shell) -> None:
         (f"image.digest=sha256:{'0' * 64}", f"Deployment/{HOOKS}", f"'{HOOKS}@sha256:000"),
         ("metacontroller.namespace=x", f"NetworkPolicy/{HOOKS}", "metadata.name': 'x'"),
         ("drain.rolloutTimeout=20m", "ConfigMap/noderotation-drain", "'rolloutTimeout': '20m'"),
-        ("drain.protectLastReplica=true", "ConfigMap/noderotation-drain", "LastReplica': 'true'"),
+        ("drain.protectLastReplica=false", "ConfigMap/noderotation-drain", "LastReplica': 'false'"),
         ("monitoring.labels.release=x", "ServiceMonitor/noderotation", "'release': 'x'"),
+        (
+            "monitoring.prometheus.namespace=x",
+            "NetworkPolicy/noderotation-metrics",
+            "data.name': 'x'",
+        ),
         ("monitoring.prometheus.name=x", "NetworkPolicy/noderotation-metrics", "io/name': 'x'"),
     ],
 )
 def test_a_value_reaches_its_object(shell: Shell, setting: str, thing: str, shown: str) -> None:
-    assert shown in str(
-        render(shell, {"drain": ON, "monitoring": ON}, f"{CHART} --set {setting}")[thing]
-    )
+    assert shown in str(render(shell, {"monitoring": ON}, f"{CHART} --set {setting}")[thing])
 
 
 @pytest.mark.parametrize("certificate", ["cert-manager", "own"])
@@ -281,7 +414,6 @@ def test_specific_labels_take_precedence_over_common_labels(shell: Shell) -> Non
     found = render(
         shell,
         {
-            "drain": ON,
             "commonLabels": {"team": "common"},
             "podLabels": {"team": ""},
             "monitoring": {**ON, "labels": {"team": "monitoring"}},
@@ -342,7 +474,6 @@ def test_a_spread_constraint_without_a_selector_gets_the_servers_own(shell: Shel
         {**SPREAD, "topologyKey": "row", "labelSelector": {}},
     ]
     values = {
-        "drain": ON,
         "podLabels": {"team": "a"},
         "topologySpreadConstraints": [SPREAD, *with_selector],
     }
@@ -375,7 +506,7 @@ def by_namespace_name(operator: str, *values: str) -> dict[str, Any]:
 def test_the_namespace_selector_only_narrows_the_webhook(
     shell: Shell, given: dict[str, Any], covered: set[str]
 ) -> None:
-    expected = without_generated_data(render(shell, {"drain": ON}))
+    expected = without_generated_data(render(shell, {}))
     found = without_generated_data(render(shell, {"drain": {**ON, "namespaceSelector": given}}))
     # `noderotation plan` reads the selector with the same function.
     selector = parse_namespace_selector(found.pop(WEBHOOK))
@@ -426,7 +557,9 @@ def test_host_network_moves_only_the_webhook_to_the_host_ports(shell: Shell) -> 
 
 def test_host_network_changes_nothing_without_the_graceful_drain(shell: Shell) -> None:
     values = {"monitoring": ON, "token": {"create": False}}
-    assert render(shell, {**values, "drain": {"hostNetwork": True}}) == render(shell, values)
+    assert render(shell, {**values, "drain": {**OFF, "hostNetwork": True}}) == render(
+        shell, {**values, "drain": OFF}
+    )
 
 
 def test_the_history_and_the_maximum_node_age_can_be_set(shell: Shell) -> None:
@@ -452,6 +585,8 @@ def test_what_others_bring_is_left_out(shell: Shell) -> None:
     ("values", "said"),
     [
         ({"replica": 3}, "replica"),
+        ({"monitoring": {"enabled": "yes"}}, "enabled"),
+        ({"metacontroller": {"install": "no"}}, "install"),
         ({"image": {"repository": "example.com/ours:1"}}, "repository"),
         ({"drain": {"rolloutTimeout": "10"}}, "rolloutTimeout"),
         ({"drain": {**ON, "rolloutTimeout": "24h1s"}}, "at most 24h"),
@@ -477,17 +612,16 @@ def test_bad_values_are_refused(shell: Shell, values: dict[str, Any], said: str)
         render(shell, values)
 
 
-def test_recommended_stands_for_four_values(shell: Shell) -> None:
+@pytest.mark.parametrize("stored", [True, False])
+def test_the_stored_value_recommended_changes_no_default(shell: Shell, stored: bool) -> None:
     fixed = {"token": {"create": False}}
-    parts = {"moveFirst": ON, "manageBudgets": ON, "detachPods": ON}
-    parts["drain"] = {**ON, "protectLastReplica": True}
-    assert render(shell, fixed | {"recommended": True}) == render(shell, fixed | parts)
+    assert render(shell, fixed | {"recommended": stored}) == render(shell, fixed)
 
 
 def test_without_a_cluster_metacontroller_needs_no_hooks_and_its_crds_are_never_pruned(
     shell: Shell,
 ) -> None:
-    found = render(shell, {"metacontroller": {"install": True, "namespace": "engine"}})
+    found = render(shell, {"metacontroller": {"namespace": "engine"}})
     assert "helm.sh/hook" not in str(found)
     crds = [each for name, each in found.items() if name.endswith(".metacontroller.k8s.io")]
     ours = found["CustomResourceDefinition/rotationpolicies.noderotation.io"]
@@ -500,7 +634,7 @@ def test_without_a_cluster_metacontroller_needs_no_hooks_and_its_crds_are_never_
 
 
 def test_the_chart_and_the_kustomization_install_the_same_metacontroller(shell: Shell) -> None:
-    found = render(shell, {"metacontroller": {"install": True}})
+    found = render(shell, {})
     (container,) = found["StatefulSet/metacontroller"]["spec"]["template"]["spec"]["containers"]
     text = shell.run("cat prerequisites/metacontroller/kustomization.yaml")
     assert f"?ref={container['image'].partition(':')[2]}\n" in text

@@ -1,13 +1,13 @@
 """Follows both guides in their order, in a cluster where Karpenter would replace a Drifted node at once."""
 
 import json
-import re
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
 import pytest
 
+from hooks.protocol.karpenter import parse_nodepool
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.world import World
 from tests.support.real.shipped.cluster import furnish
@@ -58,22 +58,9 @@ class Reader:
             assert others == {(check, "warning") for check in warns_of}, checks
         return output
 
-    def run_steps(self, summary: str, need: str) -> int:
-        """Run the commands of the required or the optional steps that change NodePools, and count them."""
-        steps = re.split(r"^# \d+\. ", summary, flags=re.MULTILINE)
-        wanted = "".join(step for step in steps if step.startswith(need))
-        commands = re.findall(r"^#   (kubectl (?:patch|label) .*)", wanted, re.MULTILINE)
-        for command in commands:
-            self.user.run(command)
-        return len(commands)
-
-    def await_protection(self) -> None:
-        """Wait until `status` reports no NodePool as not protected, as the steps of `suggest` ask."""
-        wait_until(
-            "the disruption budgets",
-            lambda: "not protected" not in self.user.run("noderotation status"),
-            LONGEST,
-        )
+    def await_protection(self, pool: World) -> None:
+        """Wait until the hook server has blocked Karpenter's drift in the NodePool."""
+        wait_until("the drift block", lambda: parse_nodepool(pool.pool()).drift_is_held, LONGEST)
 
     def verify_that_drift_waits_for_the_night(self, old: set[str]) -> None:
         """Wait until the ``old`` NodeClaims are Drifted, see that they stay, and then open the window."""
@@ -83,7 +70,7 @@ class Reader:
         assert "deletionTimestamp" not in self.user.run("kubectl get nodeclaims --output=json")
         # Only the pauses are shortened, which would otherwise take a day.
         pauses = {"surge": {"cooldownAfter": "0s"}, "safety": {"canarySoak": "5s"}}
-        quick = {"spec": pauses | {"drift": {"soak": None}}}
+        quick = {"spec": pauses | {"drift": {"soak": "0s"}}}
         night = [
             {
                 "op": "replace",
@@ -128,30 +115,28 @@ def reader(user: Shell, pools: list[World]) -> Iterator[Reader]:
 
 def test_the_production_guide(reader: Reader) -> None:
     old = reader.claims()
-    summary = reader.follow(PRODUCTION, "1. Write a policy")
-    assert reader.run_steps(summary, "Required") == 0, "the hook server keeps the budgets"
-    reader.follow(PRODUCTION, "3. Do a dry run", warns_of=("protection",))
+    reader.follow(PRODUCTION, "1. Write a policy")
+    reader.follow(PRODUCTION, "2. Prepare the NodePool")
+    reader.follow(
+        PRODUCTION, "3. Do a dry run", warns_of=("protection", "protections-off", "alerts")
+    )
     assert reader.user.run("kubectl get rotpol -o jsonpath={..spec.dryRun}") == "true"
     assert "Between windows" in reader.follow(PRODUCTION, "4. Enable one NodePool")
-    assert reader.run_steps(summary, "Optional") == 0, "nodes that never expire need no reserve"
-    reader.await_protection()
+    reader.await_protection(reader.pools[0])
     reader.pools[0].amend_template(terminationGracePeriod="3h")
 
-    summary = reader.user.run(
-        f"noderotation suggest --timezone {zone_at(NOON)} 2>&1 >policies.yaml"
-    )
-    assert reader.run_steps(summary, "Required") == 0
-    reader.user.run("kubectl apply -f policies.yaml")
-    reader.await_protection()
-    assert reader.run_steps(summary, "Optional") == 1
+    reader.follow(PRODUCTION, "5. Enable all NodePools")
+    reader.await_protection(reader.pools[1])
+    reader.pools[1].amend_template(terminationGracePeriod="3h")
     reader.verify_that_drift_waits_for_the_night(old)
 
 
-def test_the_install_page(reader: Reader) -> None:
+def test_the_install_page_without_access_to_secrets(reader: Reader) -> None:
     old = reader.claims()
-    _, install, suggest = (block.strip() for block in blocks(START, "sh", "Install"))
+    _, install, policy, _ = (block.strip() for block in blocks(START, "sh", "Install"))
     reader.user.run(f"{install} --set metacontroller.readsSecrets=false")
-    reader.user.run(f"{suggest.replace('Europe/Berlin', zone_at(NOON))} --yes")
+    reader.user.run(policy.replace("Europe/Berlin", zone_at(NOON)))
     for pool in reader.pools:
+        reader.await_protection(pool)
         pool.amend_template(terminationGracePeriod="2h")
     reader.verify_that_drift_waits_for_the_night(old)

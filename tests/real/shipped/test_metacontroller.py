@@ -1,4 +1,4 @@
-"""The chart's ``metacontroller.install`` on a real API server, whose Pods only pretend to run."""
+"""The chart's Metacontroller on a real API server, whose Pods only pretend to run."""
 
 import json
 import re
@@ -10,12 +10,12 @@ from tests.support.checkout import PREVIOUS_RELEASE, ROOT
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.shapes import node
 from tests.support.real.shipped.following import AS_ENGINE, OPTIONS, await_kinds
+from tests.support.real.shipped.image import NAME
 from tests.support.real.shipped.shell import Failed, Shell
 from tests.support.repository.manifest_files import HOOKS, SYSTEM
 
 RELEASE = "noderotation --namespace kube-system"
-BOTH = "--set recommended=true,metacontroller.install=true"
-INSTALL = f"helm install {RELEASE} build/chart {BOTH}"
+INSTALL = f"helm install {RELEASE} build/chart"
 UPGRADE = f"helm upgrade {RELEASE} build/chart --reset-then-reuse-values"
 UNINSTALL = f"helm uninstall {RELEASE} --wait"
 KINDS = ("compositecontrollers", "controllerrevisions", "decoratorcontrollers")
@@ -65,7 +65,7 @@ def test_the_release_manages_the_controllers_and_never_changes_the_crds(user: Sh
     workloads = identities(user, "statefulsets -A")
     assert len(workloads) == 1
 
-    user.run(f"{UPGRADE} --set recommended=false")
+    user.run(f"{UPGRADE} --set drain.enabled=false")
     assert controllers(user) == ROTATION
     assert not may(user, "update deployments")
     user.run(f"helm rollback {RELEASE} 1")
@@ -114,16 +114,35 @@ def test_the_chart_lists_the_workloads_once(user: Shell) -> None:
     assert lists() == before + 1
 
 
+def install_previous_release(user: Shell, release: str) -> None:
+    archive = f"git -C '{ROOT}' archive {PREVIOUS_RELEASE} charts crds manifests"
+    user.run(f"mkdir -p previous; {archive} | tar -x -C previous")
+    user.run(f"helm install {release} previous/charts/noderotation --set image.repository={NAME}")
+
+
+def test_an_upgrade_keeps_a_metacontroller_that_the_chart_cannot_find(user: Shell) -> None:
+    user.run(f"kubectl apply -f '{ROOT}/tests/support/real/e2e/crds'")
+    await_kinds(user)
+    install_previous_release(user, RELEASE)
+    user.run(f"{UPGRADE}; {UPGRADE}")
+    assert controllers(user) == {*ROTATION, "graceful-drain"}
+    assert identities(user, "statefulsets -A") == []
+
+
+def test_a_chart_without_an_image_does_not_replace_the_installed_one(user: Shell) -> None:
+    user.run(INSTALL)
+    with pytest.raises(Failed, match=f"Run `make chart IMAGE={NAME}`"):
+        user.run(UPGRADE.replace("build/chart", "charts/noderotation"))
+
+
 def test_an_upgrade_from_the_previous_release_keeps_a_separate_metacontroller(user: Shell) -> None:
     user.follow(OPTIONS, "Install Metacontroller")
     await_kinds(user)
     objects = f"{CRDS} clusterrole/noderotation-metacontroller -n metacontroller sts/metacontroller"
     before = identities(user, objects)
-    archive = f"git -C '{ROOT}' archive {PREVIOUS_RELEASE} charts crds manifests"
-    user.run(f"mkdir previous; {archive} | tar -x -C previous")
     release = f"noderotation --namespace {SYSTEM}"
-    user.run(f"helm install {release} previous/charts/noderotation")
-    for flags in ("--reuse-values", "--reset-then-reuse-values", BOTH):
+    install_previous_release(user, release)
+    for flags in ("--reuse-values", "--reset-then-reuse-values", "--set recommended=true"):
         user.run(f"helm upgrade {release} build/chart {flags}")
         assert controllers(user) >= ROTATION
         assert identities(user, objects) == before
@@ -150,6 +169,6 @@ def test_foreign_crds_without_a_workload_need_the_users_word(user: Shell) -> Non
     with pytest.raises(Failed, match="found no Deployment or StatefulSet") as refusal:
         user.run(INSTALL)
     user.run(str(refusal.value).split("confirm that with: ")[1].splitlines()[0])
-    user.run(f"{INSTALL}; {UPGRADE} --set recommended=false")
+    user.run(f"{INSTALL}; {UPGRADE} --set drain.enabled=false")
     assert len(identities(user, "statefulsets -A")) == 1
     assert identities(user, CRDS) == crds

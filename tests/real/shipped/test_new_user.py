@@ -71,10 +71,10 @@ class Trial:
         return bool(quota.get("status", {}).get("hard"))
 
     def configure(self) -> None:
-        """Configure the NodePool by hand, and verify the disruption budgets."""
+        """Apply the policy, and verify the disruption budgets."""
         self.world.await_settled()
         budgets = self.world.pool()["spec"]["disruption"]["budgets"]
-        self.user.follow(OPTIONS, "Write a policy")
+        self.user.run(blocks(START, "sh", "Install")[2])
         wait_until(
             "drift is blocked", lambda: parse_nodepool(self.world.pool()).drift_is_held, LONGEST
         )
@@ -136,14 +136,6 @@ def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(
     wait_until("the end", lambda: old not in world.claims() and not trial.anchor(), LONGEST)
     assert annotation(world.pool(), "noderotation.io/last-rotation-at")
 
-    operator = source("prometheus-operator", "github.com/prometheus-operator/prometheus-operator")
-    for kind in ("servicemonitors", "prometheusrules"):
-        crd = operator / f"example/prometheus-operator-crd/monitoring.coreos.com_{kind}.yaml"
-        user.run(f"kubectl create -f '{crd}'")
-    await_kinds(user)
-    user.follow(START, "Turn on the alerts")
-    assert user.run("kubectl get prometheusrules -A -l release=kube-prometheus-stack -o name")
-
     user.follow(UPGRADE, "Remove with Helm")
     assert trial.leftovers() == []
     assert (
@@ -184,13 +176,14 @@ def verify_by_doctor(user: Shell, plane: ControlPlane) -> None:
         "kubectl create clusterrolebinding doctor --clusterrole=doctor --serviceaccount=default:doctor"
     )
     config = plane.credentials.kubeconfig_of("doctor", user.run("kubectl create token doctor"))
-    (command,) = blocks(OPTIONS, "sh", "Verify the installation")
+    (command,) = blocks(START, "sh", "Install")[3:]
     report = json.loads(user.run(f"KUBECONFIG={config} {command.strip()} --output json || true"))
     checks = {one["check"]: one["status"] for one in report["checks"]}
     assert checks.keys() >= {"eviction-webhook", "policy-status", "nodeclaim-delete"}
     # Without the proxy, doctor cannot see that calls succeed now, so it cannot dismiss the calls that
     # failed before the hook server had started. The StatefulSet in upstream.yaml has no real image.
     undecidable = {"hook-calls", "sync-errors", "metacontroller-image"}
+    assert checks.pop("alerts") == "warning", "the cluster has no Prometheus operator"
     assert {checks[name] for name in checks.keys() - undecidable} == {"passed"}, report
 
 
@@ -244,15 +237,20 @@ def test_metacontroller_is_no_administrator(trial: Trial) -> None:
 
 def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user = trial.user
-    user.follow(OPTIONS, "With kustomize")
-    user.follow(OPTIONS, "Allowing evictions")
-    user.follow(OPTIONS, "Allowing patches of NodePools")
+    # The cluster has no cert-manager.
+    token, overlay, _ = blocks(OPTIONS, "sh", "With kustomize")
+    user.run(token + overlay)
+    user.follow(OPTIONS, "With certificates of your own")
     user.follow(PRODUCTION, "Does it work?")
     trial.configure()
+    verify_graceful_drain(user)
     old = trial.begin()
     user.follow(UPGRADE, "Upgrade with kustomize")
     take_secret_access_away(trial)
-    user.follow(OPTIONS, "Stop it")
+    user.run(
+        f"kubectl patch {POLICY} --type=merge --patch '{json.dumps({'spec': {'suspend': True}})}'"
+    )
+    user.run("noderotation abort api")
     wait_until("the rollback", lambda: not trial.anchor(), LONGEST)
     assert trial.world.claims() == [old]
     assert "unschedulable" not in trial.world.node_of(old)["spec"]
@@ -279,9 +277,9 @@ def take_secret_access_away(trial: Trial) -> None:
     user, heading = trial.user, "Run Metacontroller without access to Secrets"
     before = trial.kubelet.running[ENGINE][0]
     (components,) = (yaml.safe_load(one)["components"] for one in blocks(SECURITY, "yaml", heading))
-    user.run(
-        f"echo 'components: {json.dumps(components)}' >>ours/kustomization.yaml; kubectl apply -k ours"
-    )
+    ours = yaml.safe_load(user.run("cat ours/kustomization.yaml"))
+    ours["components"] += components
+    user.run("cat >ours/kustomization.yaml; kubectl apply -k ours", yaml.safe_dump(ours))
     user.follow(SECURITY, heading)
     wait_until(
         "a new Metacontroller",

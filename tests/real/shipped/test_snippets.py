@@ -54,7 +54,7 @@ def test_programs_know_the_commands_and_flags_of_a_page(shell: Shell, page: str)
                 pass
 
 
-def assert_recommended(rendered: str) -> None:
+def assert_protects(rendered: str) -> None:
     found = by_name(rendered)
     assert f"ClusterRoleBinding/{EVICTION_ROLE}" in found
     assert "ValidatingWebhookConfiguration/graceful-drain" in found
@@ -65,7 +65,7 @@ def test_the_remote_base_is_the_manifests(shell: Shell) -> None:
     (given,) = blocks("docs/guides/install-options.md", "yaml", "A remote base")
     given = re.sub(r"ref=\S+", f"ref=v{VERSION}", given)
     remote = shell.run("mkdir far; cat >far/kustomization.yaml; kubectl kustomize far", given)
-    local = shell.run("kubectl kustomize manifests/overlays/recommended")
+    local = shell.run("kubectl kustomize manifests")
     assert remote == local.replace("image: noderotation-hooks", f"image: {NAME}")
 
 
@@ -75,14 +75,14 @@ def test_argo_cd_s_application_renders_the_same_each_time(shell: Shell) -> None:
     ]
     render = f"helm template {source['path']} -f -", yaml.safe_dump(source["helm"]["valuesObject"])
     assert shell.run(*render) == shell.run(*render)
-    assert_recommended(shell.run(*render))
+    assert_protects(shell.run(*render))
 
 
 def test_flux_finds_its_path_and_image(shell: Shell) -> None:
     ours, policies = yaml.safe_load_all(blocks("docs/guides/install-options.md", "yaml", "Flux")[0])
     (image,) = ours["spec"]["images"]
     assert f"image: {image['name']}:" in shell.run(f"kubectl kustomize {ours['spec']['path']}")
-    assert_recommended(shell.run(f"kubectl kustomize {ours['spec']['path']}"))
+    assert_protects(shell.run(f"kubectl kustomize {ours['spec']['path']}"))
     # The Kustomization with the token Secret owns the namespace.
     patched = {"resources": [f"../{ours['spec']['path']}"], "patches": ours["spec"]["patches"]}
     build = "mkdir flux; cat >flux/kustomization.yaml; kubectl kustomize flux"
@@ -96,7 +96,8 @@ def test_the_helm_release_renders_and_has_what_its_hooks_need(shell: Shell) -> N
     spec = yaml.safe_load(
         blocks("docs/guides/install-options.md", "yaml", "With a HelmRelease")[0]
     )["spec"]
-    assert_recommended(shell.run("helm template build/chart -f -", yaml.safe_dump(spec["values"])))
+    assert_protects(shell.run("helm template build/chart"))
+    assert "values" not in spec
     assert (spec["persistentClient"], spec["waitStrategy"]) == (False, {"name": "legacy"})
 
 

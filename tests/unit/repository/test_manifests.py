@@ -44,6 +44,7 @@ RIGHTS = {
     ("cluster", HOOKS, "", "persistentvolumeclaims"): ["get"],
     ("cluster", HOOKS, "", "persistentvolumes"): ["get"],
     ("cluster", HOOKS, "storage.k8s.io", "csinodes"): ["get"],
+    ("cluster", HOOKS, "karpenter.k8s.aws", "ec2nodeclasses"): ["get"],
     ("cluster", HOOKS, "metacontroller.k8s.io", "decoratorcontrollers"): ["get"],
     ("cluster", HOOKS, "noderotation.io", "rotationpolicies"): ["list"],
     ("cluster", HOOKS, "noderotation.io", "rotationpolicies/status"): ["get", "patch"],

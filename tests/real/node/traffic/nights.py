@@ -51,12 +51,6 @@ CELLS += [
 @pytest.fixture(scope="session")
 def chart_values() -> Sequence[str]:
     return (
-        "moveFirst.enabled=true",
-        "manageBudgets.enabled=true",
-        "detachPods.enabled=true",
-        "drain.enabled=true",
-        "drain.protectLastReplica=true",
-        "drain.certificate=generated",
         "drain.replicas=1",
         f"drain.rolloutTimeout={timers.ROLLOUT_TIMEOUT}s",
         f"drain.enabledAnnotation={servers.GRACEFUL_DRAIN}",

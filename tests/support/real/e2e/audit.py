@@ -55,7 +55,10 @@ UNUSED: Mapping[Right, str] = {
 } | {
     Right("list", "events.k8s.io", "events", "node-rotation-system"): (
         "only the real kubelets of tests/real/node leave a pre-pull Pod in ContainerCreating"
-    )
+    ),
+    Right(
+        "get", "karpenter.k8s.aws", "ec2nodeclasses"
+    ): "only tests/real/aws has such node classes",
 }
 """The rights that no scenario uses, each with the reason why it is granted all the same."""
 

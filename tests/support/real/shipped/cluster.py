@@ -22,6 +22,5 @@ def furnish(plane: ControlPlane, nodes: int, name: str = POOL, **template: objec
     for one in workloads:
         one["spec"]["template"]["spec"]["tolerations"] = [{"key": POOL, "operator": "Exists"}]
     plane.api.apply_objects(node("system", "system"), manifests.node_class(name), *workloads)
-    # `suggest --apply` edits no field that a manifest has applied.
     plane.api.kubectl("create", "--filename=-", given=json.dumps(pool))
     return world

@@ -12,7 +12,7 @@ from typing import Any
 
 from tests.support.checkout import ROOT
 from tests.support.real.e2e.programs import cache_directory
-from tests.support.real.shipped.shell import VERSION, output
+from tests.support.real.shipped.shell import output
 
 SUITE = "trixie"
 LIBRARIES_OF_PYTHON = ("libexpat1", "libffi8", "libsqlite3-0")
@@ -31,14 +31,14 @@ class Image:
     sbom: Path
 
 
-def build(folder: Path) -> Image:
+def build(folder: Path, checkout: Path = ROOT) -> Image:
     """For this machine's architecture, with a store of images of its own in ``folder``."""
-    buildah, name = build_in_store(folder)
+    buildah, name = build_in_store(folder, checkout)
     container = output(*buildah, "from", "--pull-never", name)
     return Image(
         Path(output(*buildah, "mount", container)),
         json.loads(output(*buildah, "inspect", "--type=image", name))["OCIv1"]["config"],
-        ROOT / "build" / f"sbom-{name.rpartition('-')[2]}.spdx.json",
+        checkout / "build" / f"sbom-{name.rpartition('-')[2]}.spdx.json",
     )
 
 
@@ -51,7 +51,7 @@ def store_variables(folder: Path) -> tuple[str, ...]:
     return f"CONTAINERS_STORAGE_CONF={store}", "BUILDAH_ISOLATION=chroot"
 
 
-def build_in_store(folder: Path) -> tuple[tuple[str, ...], str]:
+def build_in_store(folder: Path, checkout: Path = ROOT) -> tuple[tuple[str, ...], str]:
     """Build the image, and return the buildah command for the store in ``folder`` and the image's name."""
     architecture = output("dpkg", "--print-architecture")
     env = ("env", *store_variables(folder))
@@ -62,7 +62,7 @@ def build_in_store(folder: Path) -> tuple[tuple[str, ...], str]:
     output(
         *env,
         "make",
-        f"--directory={ROOT}",
+        f"--directory={checkout}",
         "image",
         "BUILDER=buildah",
         f"IMAGE={NAME}",
@@ -70,7 +70,7 @@ def build_in_store(folder: Path) -> tuple[tuple[str, ...], str]:
         f"BASE={BASE}",
         f"ARGS=--pull-never {_pip_as_here(folder)}",
     )
-    return (*env, "buildah"), f"{NAME}:{VERSION}-{architecture}"
+    return (*env, "buildah"), f"{NAME}:{output(checkout / 'release/version')}-{architecture}"
 
 
 def _base(folder: Path) -> Path:

@@ -45,6 +45,8 @@ class Kubelet:
     def __init__(self, plane: ControlPlane, image: Image, kubectl: Path) -> None:
         self.running: dict[str, tuple[str, Child]] = {}
         self.hooks = f"127.78.{random.randrange(256)}.{random.randrange(1, 255)}"
+        self.other_images: dict[str, Image] = {}
+        """The images of other releases, by tag. Every other tag runs the checkout's image."""
         self._plane = plane
         self._image = image
         self._kubectl = (kubectl, f"--kubeconfig={plane.kubeconfig}")
@@ -137,16 +139,17 @@ class Kubelet:
         account, (container,) = spec["serviceAccountName"], spec["containers"]
         if not container["image"].startswith(f"{NAME}:"):
             raise Failed(f"no image {container['image']}")
+        image = self.other_images.get(container["image"].rpartition(":")[2], self._image)
         bind = f"{self.hooks}:8080"
         if account == EVICTION:
             address = self._field(f"service/{EVICTION}", ".spec.clusterIP")
             bind = f"{address}:8443,{address}:8080"
         command = _unshared(
             CONTAINER,
-            str(self._image.root),
+            str(image.root),
             str(self._volumes(pod)),
             str(spec["securityContext"]["runAsUser"]),
-            *("env", "--ignore-environment", *self._image.config["Env"]),
+            *("env", "--ignore-environment", *image.config["Env"]),
             *self._variables(container),
             "KUBERNETES_SERVICE_HOST=127.0.0.1",
             f"KUBERNETES_SERVICE_PORT={urlsplit(self._plane.url).port}",
