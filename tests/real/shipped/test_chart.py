@@ -233,6 +233,8 @@ def test_holds_and_notifications_render_what_the_guides_overlay_renders(shell: S
         "notifications": {**ON, "clusterName": "prod-eu"},
     }
     found = render(shell, values)
+    for pod in pod_templates(found):
+        assert list(pod["metadata"].pop("annotations")) == ["checksum/drain"]
     for name in (name for name in {*expected, *found} if name.startswith(("Net", "Deployment"))):
         assert found[name] == expected[name]
 
@@ -385,6 +387,10 @@ def without_generated_data(found: dict[str, Any]) -> dict[str, Any]:
     return found
 
 
+def metacontroller_pod(found: dict[str, Any]) -> Any:
+    return found["StatefulSet/metacontroller"]["spec"]["template"]
+
+
 def pod_templates(found: dict[str, Any]) -> list[Any]:
     return [found[f"Deployment/{name}"]["spec"]["template"] for name in (HOOKS, EVICTION)]
 
@@ -397,15 +403,15 @@ def test_common_labels_reach_every_object_and_pod_but_no_selector(
     values = {**EVERYTHING, "drain": {**EVERYTHING["drain"], "certificate": certificate}}
     expected = without_generated_data(render(shell, values))
     assert {"Secret/noderotation-hook-token", "RotationPolicy/api"} <= expected.keys()
-    for one in (*expected.values(), *pod_templates(expected)):
+    for one in (*expected.values(), *pod_templates(expected), metacontroller_pod(expected)):
         one["metadata"].setdefault("labels", {}).update(labels)
     assert without_generated_data(render(shell, {**values, "commonLabels": labels})) == expected
 
 
-def test_pod_labels_reach_only_the_pods_of_both_servers(shell: Shell) -> None:
+def test_pod_labels_reach_only_the_pods(shell: Shell) -> None:
     labels = {"sidecar.istio.io/inject": "false"}
     expected = without_generated_data(render(shell, EVERYTHING))
-    for pod in pod_templates(expected):
+    for pod in (*pod_templates(expected), metacontroller_pod(expected)):
         pod["metadata"]["labels"].update(labels)
     assert without_generated_data(render(shell, {**EVERYTHING, "podLabels": labels})) == expected
 
