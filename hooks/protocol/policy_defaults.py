@@ -11,14 +11,25 @@ from typing import Final
 
 from hooks import names
 from hooks.protocol.policy_formats import NO_DEADLINE
-from hooks.protocol.policy_shapes import DriftSpec, MaintenanceWindow, Surge
+from hooks.protocol.policy_shapes import DriftSpec, MaintenanceWindow, PolicySpec, Surge
 from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
 
+SHARE: Final = "10%"
+"""The default share of a NodePool's nodes, and of a workload's Pods, that is rotated at once."""
 _SOAK: Final = timedelta(hours=20)
 """A new node meets a whole day's load, and the next night's window can still use the result."""
 _MOST_DAYS_FOR_SOAK: Final = 3
 _SOAK_TO_DEADLINE: Final = timedelta(hours=100)
+
+
+def is_on(spec: PolicySpec, *, written: bool | None) -> bool:
+    """Return ``manageBudgets``, ``rotateAhead`` or ``safety.detachPods``, given what the policy says of it.
+
+    A policy that only surges for age is that of node-rotation-controller, which has none of these.
+    """
+    only_surges = spec.strategy == "Surge" and spec.rotate_drifted is False
+    return not only_surges if written is None else written
 
 
 def soak(drift: DriftSpec, windows: Sequence[MaintenanceWindow]) -> timedelta | None:
@@ -43,7 +54,7 @@ def deadline(drift: DriftSpec) -> timedelta | None:
 
 def parallelism(surge: Surge) -> int | str:
     """Return ``surge.parallelism``. Whoever writes ``maxUnavailable: 1`` expects one node at a time."""
-    return surge.parallelism or (1 if surge.max_unavailable == 1 else "10%")
+    return surge.parallelism or (1 if surge.max_unavailable == 1 else SHARE)
 
 
 def required_labels(surge: Surge, *, move_first: bool) -> tuple[str, ...]:

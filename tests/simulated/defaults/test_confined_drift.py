@@ -27,7 +27,9 @@ def static_pool(stage: WindowsOnly, lifetime: str = "2160h") -> set[str]:
     return stage.claims()
 
 
-def test_a_static_nodepool_gets_its_image_in_the_window_without_an_outage(stage: WindowsOnly) -> None:
+def test_a_static_nodepool_gets_its_image_in_the_window_without_an_outage(
+    stage: WindowsOnly,
+) -> None:
     static_pool(stage)
     stage.release_image()
     stage.play(DAY)

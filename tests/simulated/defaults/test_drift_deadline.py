@@ -40,11 +40,15 @@ def test_a_pod_is_forced_after_five_days(stage: WindowsOnly) -> None:
     "budget",
     [
         pytest.param(STOP_ALL, id="for good"),
-        pytest.param(STOP_ALL | {"reasons": ["Underutilized", "Empty", "Drifted"]}, id="by reasons"),
+        pytest.param(
+            STOP_ALL | {"reasons": ["Underutilized", "Empty", "Drifted"]}, id="by reasons"
+        ),
         pytest.param(STOP_ALL | {"schedule": "0 0 1 * *", "duration": "744h"}, id="dated"),
     ],
 )
-def test_nothing_is_forced_while_the_user_stops_karpenter(stage: WindowsOnly, budget: Object) -> None:
+def test_nothing_is_forced_while_the_user_stops_karpenter(
+    stage: WindowsOnly, budget: Object
+) -> None:
     protected = protected_pod(stage)
     stage.deploy("web")
     others = stage.claims() - protected

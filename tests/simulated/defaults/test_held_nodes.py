@@ -23,7 +23,9 @@ def drifted_pool(stage: WindowsOnly, apps: int = 2) -> None:
 
 
 def marks_on_nodes(stage: WindowsOnly) -> set[str]:
-    keys = {key for node in stage.api.find("Node") for key in annotations_of(node) | labels_of(node)}
+    keys = {
+        key for node in stage.api.find("Node") for key in annotations_of(node) | labels_of(node)
+    }
     return {key for key in keys if key.startswith(names.PREFIX) or key == names.DO_NOT_DISRUPT}
 
 
@@ -74,7 +76,9 @@ def test_sweep_removes_the_marks_and_keeps_a_users_protection(stage: WindowsOnly
     stage.uninstall()
     stage.api.delete("DecoratorController", names.DRAIN_CONTROLLER)
     assert stage.command_at_once("sweep").status == 0
-    protected = [name_of(e) for e in stage.api.find("Node") if names.DO_NOT_DISRUPT in annotations_of(e)]
+    protected = [
+        name_of(e) for e in stage.api.find("Node") if names.DO_NOT_DISRUPT in annotations_of(e)
+    ]
     assert (marks_on_nodes(stage), protected) == ({names.DO_NOT_DISRUPT}, [own])
 
 

@@ -109,7 +109,9 @@ def test_a_fix_during_the_page_keeps_the_block(stage: WindowsOnly) -> None:
     assert stage.blocks("Drifted", stage.now() + 5 * DAY)
 
 
-def test_karpenter_patches_the_nodes_if_admission_refuses_the_placeholder(stage: WindowsOnly) -> None:
+def test_karpenter_patches_the_nodes_if_admission_refuses_the_placeholder(
+    stage: WindowsOnly,
+) -> None:
     one_app(stage)
     stage.api.apply_objects(NO_PODS)
     stage.release_image()

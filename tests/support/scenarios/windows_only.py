@@ -56,7 +56,9 @@ class WindowsOnly(Managed):
                 self.drains.append((event.at, name))
         elif event.resource.kind == "Pod" and (app := labels_of(event.obj).get("app")):
             conditions = event.obj.get("status", {}).get("conditions", ())
-            if not is_leaving and any((e["type"], e["status"]) == ("Ready", "True") for e in conditions):
+            if not is_leaving and any(
+                (e["type"], e["status"]) == ("Ready", "True") for e in conditions
+            ):
                 self._ready[app].add(name)
                 self._down += event.at - self._down_since.pop(app, event.at)
             elif self._ready[app] == {name}:
