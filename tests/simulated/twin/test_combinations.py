@@ -1,4 +1,4 @@
-"""Situations in which one fault could hide another. The calendar is that of ``test_situations``."""
+"""Situations in which one fault could hide another, with the calendar and policy of ``test_situations``."""
 
 from dataclasses import replace
 from functools import partial
@@ -14,7 +14,7 @@ from tests.support.twin.apps import SMALL, App, image_of
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Setup
 from tests.support.twin.measures import EXPIRED, FORCED, OUTAGE
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NEVER, app, counts, judged, singles
+from tests.support.twin.situations import NEVER, app, counts, singles, surged, surging
 from tests.support.twin.timeline import is_service, node_of
 from tests.support.twin.verdict import nodes_lost_to_bad_nodes
 
@@ -24,7 +24,7 @@ PDB = "PodDisruptionBudget"
 
 def no_worse(cluster: Cluster, name: str) -> None:
     (ours,), (alone,) = (
-        counts(play(cluster, each), name) for each in (Setup.NODEROTATION, Setup.ALONE)
+        counts(play(surging(cluster), each), name) for each in (Setup.NODEROTATION, Setup.ALONE)
     )
     assert ours <= alone
 
@@ -83,12 +83,12 @@ def test_a_quorum_whose_operator_is_down_loses_only_one_member(pdb: bool) -> Non
 def test_a_bad_image_costs_one_node_although_the_drains_wait(settings: Object) -> None:
     pinned = [Arrival(f"pinned-{n}", catalogue.pinned) for n in range(4)]
     cluster = Cluster([*pinned, app(incidents.bad_image, 3 * DAY, repair=NEVER)], 14 * DAY)
-    assert len(nodes_lost_to_bad_nodes(play(replace(cluster, **settings)))) == 1
+    assert len(nodes_lost_to_bad_nodes(play(surging(replace(cluster, **settings))))) == 1
 
 
 def test_lasting_blockers_on_every_node_are_rotated_onto_a_good_new_image() -> None:
     pinned = [Arrival(f"pinned-{n}", catalogue.pinned) for n in range(4)]
-    run = judged(Cluster([*pinned, app(incidents.new_image, 3 * DAY)]))
+    run = surged(Cluster([*pinned, app(incidents.new_image, 3 * DAY)]))
     assert counts(run, EXPIRED, FORCED) == (0, 4)
 
 
@@ -118,7 +118,7 @@ def test_a_pdb_that_never_opens_does_not_hide_a_degraded_quorum() -> None:
 
 def test_a_deleted_tag_is_no_evidence_against_a_good_new_image() -> None:
     tag, image = app(catalogue.deleted_tag, repair=NEVER), app(incidents.new_image, 3 * DAY)
-    assert counts(judged(Cluster([tag, *singles(3), image])), EXPIRED) == (0,)
+    assert counts(surged(Cluster([tag, *singles(3), image])), EXPIRED) == (0,)
 
 
 def weekdays(it: App) -> None:
@@ -167,6 +167,6 @@ def test_a_stuck_pod_that_a_user_moves_to_an_old_node_still_reveals_the_bad_imag
         it.when(lambda pod: is_service(pod) and is_terminating(pod), 14 * MINUTE, rescue)
 
     bad_image = app(incidents.bad_image, DAY, repair=NEVER)
-    run = judged(Cluster([app(rescued), *singles(2), bad_image], duration=10 * DAY))
+    run = surged(Cluster([app(rescued), *singles(2), bad_image], duration=10 * DAY))
     assert len(nodes_lost_to_bad_nodes(run)) == 1
     assert "only a Pod on another node became Ready" in run.messages("RotationHalted")[0]

@@ -1,7 +1,8 @@
 """Faults that a rotation can spread or make worse, and work that can keep it from starting.
 
 Unless a test says otherwise, there is a window every night from 01:00 to 05:00. The nodes are created on
-Monday afternoon, become due before Thursday's window, and expire on Friday afternoon.
+Monday afternoon, become due before Thursday's window, and expire on Friday afternoon. The policy only surges
+for age.
 """
 
 from dataclasses import replace

@@ -14,6 +14,7 @@ from tests.support.twin.apps import App
 from tests.support.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, Arrival, Cluster
 from tests.support.twin.drawing import draw_cluster
 from tests.support.twin.playing import play
+from tests.support.twin.situations import surging
 from tests.support.twin.timeline import Timeline
 
 _SMALL_SAMPLE = [1, 4, 12, 16, 17, 20, 28, 33]
@@ -104,5 +105,5 @@ def test_a_blocker_that_ends_early_in_each_window_lets_no_node_expire() -> None:
             "safety": {"onLastChance": "Expire"},
         },
     )
-    run = _same_without_memory(cluster)
+    run = _same_without_memory(surging(cluster))
     assert [drain.rotated for drain in run.drains] == [True] * 9

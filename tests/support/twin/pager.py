@@ -19,7 +19,8 @@ HALTED = "NodeRotationHalted"
 RETURNED = "NodeRotationMoveReturned"
 DEADLINE_NEAR = "NodeRotationDeadlineNear"
 WORKLOAD_DOWN = "NodeRotationWorkloadDown"
-EVALUATED = (HALTED, RETURNED, WORKLOAD_DOWN, DEADLINE_NEAR)
+CANNOT_START = "NodeRotationCannotStart"
+EVALUATED = (HALTED, RETURNED, WORKLOAD_DOWN, DEADLINE_NEAR, CANNOT_START)
 _THREE_DAYS = 3 * 24 * 3600
 _RULES = [RECORDS["nodepool:noderotation_incident:page"], *(ALERTS[name] for name in EVALUATED)]
 _METRICS = tuple(set(re.findall(r"noderotation_\w+", str(_RULES))))
@@ -129,7 +130,7 @@ def _alert_of(failed: dict[str, str]) -> _Alert:
 
 def _details(scrape: _Scrape, alert: _Alert) -> str:
     """Return what the alert's description says about workloads, and about the next step."""
-    if alert.name == DEADLINE_NEAR:
+    if alert.name in {DEADLINE_NEAR, CANNOT_START}:
         return ""
     present = [e for e in scrape.labels("present_timestamp") if e["nodepool"] == alert.pool]
     urgent = [each for each in _urgent(scrape) if each["nodepool"] == alert.pool]
@@ -148,6 +149,8 @@ def _details(scrape: _Scrape, alert: _Alert) -> str:
 def _other_alerts(scrape: _Scrape) -> Iterator[_Alert]:
     """Yield each alert whose expression is true for a cause that is no part of an incident."""
     yield from (_alert_of(each) for each in _urgent(scrape) if each["incident"] != "true")
+    handing_back = scrape.by_pool("drift_handing_back")
+    yield from (_Alert(CANNOT_START, pool) for pool, value in handing_back.items() if value == 1)
     for pool, left in _time_to_spare(scrape):
         waiting = scrape.by_pool("waiting_drains")[pool] + scrape.by_pool("soaking_moves")[pool]
         if left < 0 and scrape.by_pool("in_progress")[pool] <= waiting:

@@ -1,9 +1,11 @@
 """Helpers for tests that write one cluster by hand."""
 
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
+from tests.support.seed_settings import surge_only
 from tests.support.twin import catalogue
 from tests.support.twin.apps import LARGE
 from tests.support.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, Arrival, Cluster, Setup
@@ -34,6 +36,11 @@ def minimal(*arrivals: Arrival, until: timedelta, **features: object) -> Cluster
     return cluster.with_default_installation().with_default_consolidation()
 
 
+def surging(cluster: Cluster) -> Cluster:
+    """Return the cluster with a policy that only surges for age, apart from what it writes."""
+    return replace(cluster, features=surge_only(cluster.features))
+
+
 def judged(cluster: Cluster) -> Timeline:
     """Return the run with noderotation, which has kept the rules of the twin test."""
     ours = play(cluster)
@@ -41,6 +48,10 @@ def judged(cluster: Cluster) -> Timeline:
     alone = play(cluster, Setup.ALONE) if any(stop.forced for stop in ours.stops) else ours
     assert breaches(ours, alone) == []
     return ours
+
+
+def surged(cluster: Cluster) -> Timeline:
+    return judged(surging(cluster))
 
 
 def counts(run: Timeline, *names: str) -> tuple[int, ...]:
