@@ -5,13 +5,17 @@ import copy
 import pytest
 
 from tests.support.api.live import CLAIM, NODE, POOL
-from tests.support.compatibility.clusters import Cluster, Json, merged, read
+from tests.support.compatibility.clusters import Cluster, Json, merged
+from tests.support.compatibility.old_defaults import read_with_defaults
 from tests.support.compatibility.releases import files
 from tests.support.compatibility.rotations import Continuation, idle
 
 BEFORE, NOW, AFTER = "2026-11-29T19:59:00Z", "2026-11-29T20:00:00Z", "2026-11-29T21:00:00Z"
 DUE, YOUNG = "old", "young"
-IDLE = [pytest.param(idle(read(path)), id=path.parent.name) for path in files("rotations.json")]
+IDLE = [
+    pytest.param(idle(read_with_defaults(path)), id=path.parent.name)
+    for path in files("rotations.json")
+]
 
 
 def _annotated(stored: Cluster, kind: str, name: str, notes: Json) -> Continuation:

@@ -25,7 +25,7 @@ from tests.support.compatibility.restored import Restored, is_serving, restored
 
 pytestmark = pytest.mark.long
 
-each = partial(releases.each, "backups.json")
+each = partial(releases.each, "backups.json", read=read)
 
 
 @pytest.fixture(autouse=True)
@@ -102,7 +102,7 @@ def test_a_repair_replaces_the_dead_pods_and_stops_no_working_one(stored: Cluste
         assert "RotationStarted" not in cluster.reasons()
 
 
-@each("old drift")
+@each("old drift|only windows")
 @pytest.mark.slow_except(one_in=4)
 def test_a_week_of_drift_forces_no_pod_in_the_first_night(stored: Cluster) -> None:
     with restored(stored) as cluster:

@@ -8,15 +8,16 @@ import pytest
 from structlog.testing import capture_logs
 
 from tests.support.api.live import CLAIM
-from tests.support.compatibility.clusters import Cluster, Json, read
+from tests.support.compatibility.clusters import Cluster, Json
 from tests.support.compatibility.histories import INVENTORIES, RECORDS, answers, continued, endings
+from tests.support.compatibility.old_defaults import read_with_defaults
 from tests.support.compatibility.promise import broken
 from tests.support.compatibility.releases import files
 
 
 def _recorded(part: str) -> Iterator[object]:
     for path in files("records.json"):
-        clusters = read(path.with_name("histories.json"))
+        clusters = read_with_defaults(path.with_name("histories.json"))
         for title, released in json.loads(path.read_text(encoding="utf-8"))[part].items():
             yield pytest.param(clusters[title], released, id=f"{path.parent.name}: {title}")
 

@@ -1,4 +1,4 @@
-"""A RotationPolicy that a release took is taken by every later one, and means the same there."""
+"""A RotationPolicy that a release took is taken by every later one, and means the same with its release's defaults."""
 
 import json
 from pathlib import Path
@@ -10,6 +10,7 @@ from structlog.testing import capture_logs
 
 from tests.support.checkout import ROOT
 from tests.support.compatibility.clusters import Json, merged, read
+from tests.support.compatibility.old_defaults import with_defaults_of
 from tests.support.compatibility.policies import meaning
 from tests.support.compatibility.promise import broken
 from tests.support.compatibility.releases import files
@@ -28,7 +29,7 @@ STORED = [
 @pytest.mark.parametrize(("clusters", "stored"), STORED)
 def test_a_policy_means_what_it_meant(clusters: Path, stored: Json) -> None:
     with capture_logs():
-        means = meaning(stored["policy"], idle(read(clusters)))
+        means = meaning(with_defaults_of(clusters, stored["policy"]), idle(read(clusters)))
     assert list(broken(stored["means"], means, "it")) == []
 
 

@@ -6,7 +6,8 @@ from typing import Final
 
 import pytest
 
-from tests.support.compatibility.clusters import Cluster, read
+from tests.support.compatibility.clusters import Cluster
+from tests.support.compatibility.old_defaults import read_with_defaults, version_of
 
 RELEASED: Final = Path(__file__).with_name("released")
 CLUSTER_FILES: Final = (
@@ -26,6 +27,7 @@ def each(
     journeys: str,
     chosen: Callable[[Cluster], object] = bool,
     since: tuple[int, ...] = (),
+    read: Callable[[Path], dict[str, Cluster]] = read_with_defaults,
 ) -> pytest.MarkDecorator:
     """Run the test for the chosen clusters of the journeys "a|b" in each release's file.
 
@@ -33,7 +35,7 @@ def each(
     """
     cases: list[object] = []
     for path in files(file):
-        if tuple(map(int, path.parent.name.split("."))) < since:
+        if version_of(path) < since:
             continue
         found = [
             pytest.param(stored, id=f"{path.parent.name}: {title}")
