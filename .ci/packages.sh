@@ -20,6 +20,7 @@ need_for_shipped() {
     need buildah buildah
     need debootstrap debootstrap debian-archive-keyring
     need lua5.1 lua5.1
+    need prometheus prometheus
 }
 
 install_lacking() {

@@ -1,4 +1,4 @@
-"""A RotationPolicy that a release took is taken by every later one, and means the same with its release's defaults."""
+"""A RotationPolicy of any release is still valid, and means the same with that release's defaults."""
 
 import json
 from pathlib import Path

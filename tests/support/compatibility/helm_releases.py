@@ -3,20 +3,21 @@
 import json
 import subprocess
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
 from tests.support.checkout import ROOT
 from tests.support.compatibility.clusters import Json
 
-_IMAGE: Final = "image.repository=registry.example.com/noderotation-hooks"
 _INSTALLATIONS: Final = {
-    "the README's command": f"{_IMAGE},recommended=true,metacontroller.install=true",
-    "only the image": _IMAGE,
-    "single values": f"{_IMAGE},moveFirst.enabled=true,detachPods.enabled=false,drain.enabled=true,"
-    "drain.certificate=generated,monitoring.enabled=true",
+    "the README's command": (),
+    "declined parts": ("--set=detachPods.enabled=false,drain.enabled=false",),
+    "single values": (
+        "--set=image.repository=registry.example.com/noderotation-hooks",
+        "--set=drain.certificate=generated,monitoring.enabled=true",
+    ),
 }
-"""Each is the argument of ``--set``. When a value is removed, replace it here with today's way."""
 
 
 def helm_releases() -> Json:
@@ -24,15 +25,15 @@ def helm_releases() -> Json:
     releases = {title: _release(values) for title, values in _INSTALLATIONS.items()}
     return {
         "defaults": next(iter(releases.values()))["chart"]["values"],
-        "releases": {title: release["config"] for title, release in releases.items()},
+        "releases": {title: release.get("config", {}) for title, release in releases.items()},
     }
 
 
-def _release(values: str) -> Json:
+def _release(values: Sequence[str]) -> Json:
     chart = ROOT / "charts" / "noderotation"
     command = ["helm", "install", "noderotation", str(chart), "--namespace=kube-system"]
     with tempfile.TemporaryDirectory() as folder:
         no_cluster = f"--kubeconfig={Path(folder, 'none')}"
-        flags = [no_cluster, "--dry-run=client", "--output=json", f"--set={values}"]
+        flags = [no_cluster, "--dry-run=client", "--output=json", *values]
         release: Json = json.loads(subprocess.check_output([*command, *flags]))
     return release
