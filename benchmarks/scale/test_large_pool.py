@@ -21,7 +21,6 @@ from noderotation.simulator.verdict.queries import is_ready, label
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.history import Recorder
 from tests.support.real.e2e.programs import programs
-from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.scenarios.embedded_stage import EmbeddedStage
 from tests.support.scenarios.faults import fail_pod
 from tests.support.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
@@ -177,7 +176,7 @@ def _measured(run: Callable[[EmbeddedStage], Figures]) -> Figures:
         stage.install()
         rules = policy(POOL)
         selector = {"nodePoolSelector": rules["spec"]["nodePoolSelector"]}
-        spec = RECOMMENDED_SPEC | selector | {"maintenanceWindows": [WINDOW]}
+        spec = selector | {"maintenanceWindows": [WINDOW]}
         stage.api.apply_objects(rules | {"spec": spec})
         stage.pause(60)
         server = stage.api_server

@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Mapping
-from dataclasses import replace
 from datetime import UTC, datetime
 
 from hooks.cluster.connection import Connection
@@ -10,10 +9,8 @@ from hooks.cluster.errors import ClusterError, Unavailable
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.resources import NODEPOOLS
 from hooks.protocol.karpenter import parse_nodepool
-from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.disruption.managed import Obstacle
 from hooks.rotation.disruption.protection import protection_gap
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from noderotation.apply import readiness
 
@@ -38,16 +35,10 @@ def _problem(connection: Connection, name: str, policy: Policy) -> str:
         stored = connection.get(NODEPOOLS.object_path(name))
     except Unavailable as error:
         return str(error)
-    gap = _gap_without_user(parse_named(parse_nodepool, "NodePool", stored), policy)
+    pool = parse_named(parse_nodepool, "NodePool", stored)
+    gap = protection_gap(pool, policy, datetime.now(UTC))
     if gap is None:
         return ""
     if gap.obstacle not in {Obstacle.NOT_WRITTEN, Obstacle.REMOVED}:
         raise NotProtected(f"NodePool {name} is not protected. {gap.message}")
     return gap.message
-
-
-def _gap_without_user(pool: Pool, policy: Policy) -> Gap | None:
-    """Return what the NodePool would lack without the user's budgets, some of which are removed next."""
-    own = tuple(each.manifest for each in pool.disruption.own)
-    bare = replace(pool, disruption=replace(pool.disruption, budgets=own))
-    return protection_gap(bare, policy, datetime.now(UTC))

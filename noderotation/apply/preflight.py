@@ -18,14 +18,14 @@ def check_installation(installation: Installation, proposal: Proposal) -> list[R
     # Without an installation, every other check would fail for the same reason.
     if results[0].outcome.status is Status.FAILED:
         return results
-    moves = any(draft.policy.move_first for draft in proposal.suggestion.drafts)
+    policies = [draft.policy for draft in proposal.suggestion.drafts]
     checks: dict[str, Callable[[Installation], Outcome | None]] = {
         **versions.CHECKS,
         "eviction-server": servers.CHECKS["eviction-server"],
         "controller-objects": check_controller_objects,
         "metacontroller": _metacontroller,
         **permissions.CHECKS,
-        "hook-server-permissions": partial(permissions.check_hook_server, moves=moves),
+        "hook-server-permissions": partial(permissions.check_hook_server, policies=policies),
         "suspension": partial(_suspension, proposal=proposal),
     }
     for name, check in checks.items():

@@ -1,14 +1,14 @@
-"""Turn the required steps of a suggestion into writes, and set aside those that belong in Git."""
+"""Turn the steps of a suggestion into writes, and set aside those that belong in Git."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from hooks import names
 from hooks.cluster.responses import Json
+from hooks.rotation.disruption.managed import obstacle_to_writing
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.governance import specificity
+from hooks.rotation.policy.governance import as_applied_to, specificity
 from noderotation.apply.edits import Edit, as_written_by_user
-from noderotation.forecast.static_budgets import without
 from noderotation.forecast.suggest.suggestion import Suggestion
 from noderotation.inputs.merging import patched
 from noderotation.output.suggest.render import policy_manifest
@@ -28,8 +28,7 @@ class Proposal:
     @property
     def waits_for_git(self) -> bool:
         """Whether no write is safe before the edits for Git are in the cluster."""
-        # The old policy may not rotate the drifted nodes that a new budget blocks. Without its label, a
-        # NodePool would get the wrong policy. Missing budgets and limits only leave Karpenter as it is.
+        # Without its label, a NodePool would get the wrong policy. Low limits only delay rotations.
         return any(edit.is_policy or "metadata" in edit.patch for edit in self.for_git)
 
     @property
@@ -56,16 +55,17 @@ class Proposal:
         """The policy of each NodePool whose disruption budgets the hook server should write, by name."""
         suggestion = self.suggestion
         return {
-            name: draft.policy
+            each.pool.name: as_applied_to(draft.policy, each.pool)
             for draft in suggestion.drafts
-            for name in draft.names
-            if name in suggestion.budgets and suggestion.budgets[name].is_managed
-            if name not in suggestion.gaps and draft.policy.name in self.awaited
+            if draft.policy.name in self.awaited
+            for each in draft.members
+            if not each.is_skipped and each.pool.name not in suggestion.gaps
+            if obstacle_to_writing(each.pool, draft.policy) is None
         }
 
 
 def proposal_of(suggestion: Suggestion) -> Proposal:
-    """Return the edits for the required steps."""
+    """Return the edits for the steps."""
     first = [*_pool_edits(suggestion, is_later=False), *_policy_edits(suggestion)]
     last = list(_pool_edits(suggestion, is_later=True))
     own = [edit for edit in (*first, *last) if not edit.manager]
@@ -81,9 +81,9 @@ def _pool_edits(suggestion: Suggestion, *, is_later: bool) -> Iterator[Edit]:
     for manifest in suggestion.cluster.inputs.pool_manifests:
         stored = as_written_by_user(manifest)
         name = stored["metadata"]["name"]
-        patch = _removal_of_redundant(suggestion, stored) if is_later else {}
+        patch: Json = {}
         for change in suggestion.changes:
-            if not change.required or name not in change.pools:
+            if name not in change.pools:
                 continue
             if change.follows_policies == is_later:
                 patch = patched(patch, dict(change.patch))
@@ -91,16 +91,6 @@ def _pool_edits(suggestion: Suggestion, *, is_later: bool) -> Iterator[Edit]:
                 stored = patched(stored, dict(change.patch))
         if patch:
             yield Edit(names.NODEPOOL_KIND, name, stored, patch, manifest)
-
-
-def _removal_of_redundant(suggestion: Suggestion, stored: Json) -> Json:
-    """Return the patch that removes the budgets which were written for noderotation before it kept them."""
-    name = stored["metadata"]["name"]
-    budgets = suggestion.budgets.get(name)
-    if budgets is None or not budgets.redundant or name in suggestion.gaps:
-        return {}
-    kept = without(budgets.disruption.of_user, budgets.redundant)
-    return {"spec": {"disruption": {"budgets": kept}}}
 
 
 def _policy_edits(suggestion: Suggestion) -> Iterator[Edit]:

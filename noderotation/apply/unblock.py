@@ -100,7 +100,7 @@ def faulty_drain_warnings(cluster: AdminClient) -> list[str]:
 
 
 def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
-    """Remove the recommended disruption budgets from each NodePool that no other tool manages."""
+    """Remove the disruption budgets for noderotation from each NodePool that no other tool manages."""
     try:
         pools = cluster.list_nodepools()
         policies = _remaining_policies(cluster)

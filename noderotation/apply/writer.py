@@ -11,7 +11,7 @@ from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused, Unav
 from hooks.cluster.patches import patch_between
 from hooks.cluster.responses import Json
 from hooks.protocol.disruption import WITHOUT_SETTINGS, parse_disruption
-from hooks.rotation.model.disruption import DEFAULT_BUDGETS
+from hooks.rotation.model.disruption import DEFAULT_BUDGETS, without_default_reasons
 from noderotation.apply.edits import Edit, as_written_by_user
 from noderotation.forecast.inputs import Inputs
 from noderotation.forecast.ownership import manager_of, metadata_map
@@ -59,7 +59,7 @@ class Writer:
         except NotFound:
             current = None
         # An earlier attempt may have succeeded although its answer was lost.
-        if current is not None and _edited(current, edit) == current:
+        if current is not None and _as_stored(_edited(current, edit)) == _as_stored(current):
             return
         if _settings(current) != _settings(edit.before):
             raise ChangedMeanwhile(edit.title)
@@ -74,6 +74,12 @@ class Writer:
         except Conflict, NotFound, Refused:
             self.unconfirmed = earlier
             raise
+
+
+def _as_stored(manifest: Json) -> Json:
+    """Return the object in a form that does not depend on whether Karpenter's CRD has added ``reasons``."""
+    budgets = without_default_reasons(parse_disruption(manifest).budgets)
+    return patched(manifest, {"spec": {"disruption": {"budgets": list(budgets)}}})
 
 
 def _edited(current: Json, edit: Edit) -> Json:

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 
 import click
@@ -10,19 +11,19 @@ from click.core import ParameterSource
 from hooks.protocol.manifests.suggestions import closest_names
 from hooks.rotation.disruption.unrenewed import block_end
 from hooks.rotation.model.name_lists import format_name_list
-from noderotation.apply.procedure import Dialogue, apply_suggestion, within_permissions
+from noderotation.apply.procedure import Dialogue, apply_suggestion
 from noderotation.console import to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
 from noderotation.flags.shared import grouped, output_flag, source_flags
-from noderotation.flags.values import SECOND, duration_flag
+from noderotation.flags.values import SECOND, duration_flag, parse_zone
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.set_up_notes import unused_policies
-from noderotation.forecast.suggest.needs import Request
+from noderotation.forecast.suggest.needs import Request, lacks_windows
 from noderotation.forecast.suggest.suggestion import Suggestion, suggest
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
-from noderotation.output.layout import SCREEN_HEIGHT
+from noderotation.output.layout import SCREEN_HEIGHT, printable
 from noderotation.output.suggest.render import (
     brief_text,
     details_text,
@@ -57,13 +58,13 @@ from noderotation.progress import progress_reporter
     multiple=True,
     metavar="POOL",
     help="A NodePool that cannot get an extra node, for example because its instance types are scarce."
-    " Static NodePools and NodePools at their limits are recognized without this flag.",
+    " Its Pods then wait for each new node (strategy: Recreate).",
 )
 @duration_flag(
     "--max-age",
     least=SECOND,
     help="The age by which nodes should be rotated, such as 23d. A blocked node can exceed it until its"
-    " expireAfter. The default for a new policy is today's expireAfter, if that can be lengthened.",
+    " expireAfter. Without the flag, a node is due about a week before it expires.",
 )
 @duration_flag(
     "--provisioning",
@@ -82,19 +83,13 @@ from noderotation.progress import progress_reporter
 @click.option(
     "--apply",
     is_flag=True,
-    help="Make the required changes in the cluster, after showing them and asking. Then wait for the"
+    help="Make the changes in the cluster, after showing them and asking. Then wait for the"
     " policies, and run doctor.",
 )
 @click.option(
     "--yes",
     is_flag=True,
-    help="With --apply, do not ask for confirmation. This alone never lengthens expireAfter.",
-)
-@click.option(
-    "--add-reserve",
-    is_flag=True,
-    help="With --apply, also lengthen expireAfter to four weeks after maxAge. A blocked node can then"
-    " outlive maxAge by that long. This drifts all nodes once.",
+    help="With --apply, ask nothing. A new policy then needs --timezone.",
 )
 @click.option(
     "--all",
@@ -109,8 +104,8 @@ from noderotation.progress import progress_reporter
 def command(*, source: Source, request: Request, yes: bool, everything: bool, output: str) -> None:
     """Print RotationPolicies that rotate your nodes in the hours that you allow.
 
-    The command reads the given files, or else your cluster. It starts from the
-    recommended set-up, and strengthens it until the forecast of `noderotation plan` passes. The default hours
+    The command reads the given files, or else your cluster. It starts from a policy with only a selector and
+    windows, and adds a setting only if the forecast of `noderotation plan` needs it. The default hours
     are every day from 02:00 to 06:00 UTC. If you have policies, the command starts from them: a flag that you
     leave out keeps their value. It never proposes a change under which more nodes expire. A Drifted
     node that Karpenter replaces outside the windows counts as an expired one.
@@ -120,8 +115,7 @@ def command(*, source: Source, request: Request, yes: bool, everything: bool, ou
     is 1 if a node will still expire. `--output cost` prints only the benefit and the cost.
 
     The command changes nothing unless you add --apply. Even then it does not edit a policy or a NodePool's
-    field that a manifest sets, and prints that change for the manifest instead. It lengthens
-    expireAfter only if you answer a separate question, or add --add-reserve to --yes. With --apply, the exit
+    field that a manifest sets, and prints that change for the manifest instead. With --apply, the exit
     status is 1 if a step fails, and 3 if something is left for you to do.
     """
     if request.apply:
@@ -130,17 +124,14 @@ def command(*, source: Source, request: Request, yes: bool, everything: bool, ou
         raise click.UsageError(
             "--yes confirms the changes of --apply. Add --apply, or remove --yes."
         )
-    elif request.add_reserve:
-        raise click.UsageError(
-            "--add-reserve changes the cluster. Add --apply, or remove --add-reserve."
-        )
+    cluster, now = read_snapshot(source)
+    _check_pools(request, sorted(cluster.fleet.node_pools))
+    if request.apply:
+        _require_no_lost_policy(cluster.fleet, request, now)
+        if not request.has_zone and lacks_windows(cluster.fleet, request):
+            request = replace(request, zone=_ask_for_zone(yes=yes))
     # A redirected summary must stay a YAML comment.
     with progress_reporter(only_on_terminal=True) as progress:
-        cluster, now = read_snapshot(source)
-        _check_pools(request, sorted(cluster.fleet.node_pools))
-        if request.apply:
-            _require_no_lost_policy(cluster.fleet, request, now)
-            request = within_permissions(request, source, cluster.release)
         result = suggest(cluster, now, request, progress)
     if request.apply:
         raise click.exceptions.Exit(apply_suggestion(result, source, Dialogue(not yes, everything)))
@@ -148,11 +139,26 @@ def command(*, source: Source, request: Request, yes: bool, everything: bool, ou
         click.echo(to_json(suggestion_json(result)))
     elif output == "cost":
         click.echo(verdict_text(result))
-        click.echo("# Omit `--output cost` to see the policies and the required steps.")
+        click.echo("# Omit `--output cost` to see the policies and the steps.")
     else:
         _print_policies(result, everything=everything)
     if result.is_bad:
         raise click.exceptions.Exit(1)
+
+
+def _ask_for_zone(*, yes: bool) -> str:
+    """Return the time zone of the new windows. The night in UTC is the working day of much of the world."""
+    if yes:
+        raise click.UsageError(
+            "Nothing was changed, because a new policy needs the time zone of its maintenance windows. Add"
+            " --timezone, for example --timezone Europe/Berlin or --timezone UTC."
+        )
+    while True:
+        answer = click.prompt("Time zone of the maintenance windows, such as Europe/Berlin or UTC")
+        try:
+            return parse_zone(answer.strip())
+        except ValueError as error:
+            click.echo(printable(str(error)), err=True)
 
 
 def _require_no_lost_policy(fleet: Fleet, request: Request, now: datetime) -> None:

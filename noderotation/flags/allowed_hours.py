@@ -75,7 +75,8 @@ hours_flags: Final = combined(
         " 06:00.",
     ),
     zone_flag(
-        help="The time zone of the days and times, such as Europe/Berlin. The default is UTC.",
+        help="The time zone of the days and times, such as Europe/Berlin. The default is UTC, but"
+        " --apply asks before it creates windows.",
     ),
     grouped("hours", _hours_of),
 )

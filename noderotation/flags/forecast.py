@@ -107,12 +107,12 @@ what_if_flags: Final = combined(
     click.option(
         "--graceful-drain",
         is_flag=True,
-        help="Forecast as if the graceful drain were installed.",
+        help="Forecast as if the graceful drain were installed, by default with protectLastReplica.",
     ),
     click.option(
         "--protect-last-replica",
         is_flag=True,
-        help="Like --graceful-drain, with the setting protectLastReplica turned on.",
+        help="Like --graceful-drain, even if the installation has turned protectLastReplica off.",
     ),
     file_arguments,
 )

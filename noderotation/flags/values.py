@@ -54,10 +54,11 @@ def duration_flag(
 
 def zone_flag(*names: str, **settings: object) -> Flags:
     """Return ``--timezone``, whose value is the name of an IANA time zone."""
-    return parsed_flag("--timezone", *names, parse=_parse_zone, metavar="ZONE", **settings)
+    return parsed_flag("--timezone", *names, parse=parse_zone, metavar="ZONE", **settings)
 
 
-def _parse_zone(name: str) -> str:
+def parse_zone(name: str) -> str:
+    """Return the name of a known time zone, or raise ValueError with a message for the user."""
     if not is_known_zone(name):
         hint = as_sentence(time_zone_hint(name) or "write a name such as Europe/Berlin")
         raise ValueError(f"{format_value(name)} is not a known time zone{hint}.")

@@ -30,7 +30,7 @@ def fallback_findings(
         return
     disruption = pool.disruption
     consolidates = disruption.consolidates and ALWAYS not in pauses_of(disruption.budgets)
-    selected = selected_pools(policy, pools)
+    selected = selected_pools(policy, pools) if policy.chooses_pools else []
     if names.CAPACITY_TYPE_LABEL in policy.required:
         # The user has asked for these NodePools, so this matters even with consolidation.
         if ruled_out := _ruled_out_by_capacity_type(pool, claims, selected):
@@ -49,10 +49,10 @@ def fallback_findings(
             )
     preferred = [each.name for each in pools if is_preferred(each, pool) and each not in selected]
     if preferred and not consolidates:
-        strategy = "" if policy.move_first else " (which needs strategy: MoveFirst)"
+        strategy = "" if policy.move_first else " (which needs the default strategy, MoveFirst)"
         yield warning(
             ObjectCode.NODEPOOL_KEPT,
-            f"Karpenter prefers {named('NodePool', preferred)} (spec.weight), but the policy allows no"
+            f"Karpenter prefers {named('NodePool', preferred)} (spec.weight), but the policy asks for no"
             " successor there, and consolidation is off. Pods that fell back to this NodePool do not"
             f" return. Select the preferred NodePools in surge.successorNodePools{strategy}, or set"
             " consolidationPolicy to WhenEmptyOrUnderutilized.",

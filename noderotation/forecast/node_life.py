@@ -26,7 +26,7 @@ from hooks.rotation.policy.windows import DAY, HORIZON, WEEKDAY_NAMES
 COSTLY_FACTOR: Final = 1.5
 """Above this many replacements for each one of Karpenter alone, a change is named."""
 WORTHWHILE_SAVING: Final = 0.1
-"""The share of the replacements that ``ageThreshold: calendar`` must save to be recommended."""
+"""The share of the replacements that ``ageThreshold: calendar`` must save to be advised."""
 _LEAST_SAVING: Final = 0.03
 _MAX_GENERATIONS: Final = 120
 _HOUR: Final = timedelta(hours=1)
@@ -148,7 +148,7 @@ class NodeLife:
             and not policy.rotate_ahead
             and self._misses(policy) > self._misses_today
         ):
-            steps.append("set rotateAhead to true")
+            steps.append("remove rotateAhead: false")
         return Change(" and ".join(steps), life, 1 - self.average / life, pool)
 
     @cached_property

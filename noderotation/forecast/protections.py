@@ -1,9 +1,15 @@
-"""Name the protections that a RotationPolicy turns off, for ``status`` and ``doctor``."""
+"""Name the protections that are off, for ``status`` and ``doctor``."""
 
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from hooks.rotation.disruption.managed import Policies
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.governance import resolve_governance
 from noderotation.forecast.defaults import minimal_policy
+from noderotation.forecast.wording import named, named_pools
 
 
 class TurnedOff(NamedTuple):
@@ -20,6 +26,31 @@ class TurnedOff(NamedTuple):
         return f"With {self.setting}, {self.cost}."
 
 
+def policy_sentences(policies: Iterable[Policy]) -> Iterator[str]:
+    """Yield what the policies turn off. Those that turn off the same share a text."""
+    alike = defaultdict(list)
+    for policy in policies:
+        if off := protections_off(policy):
+            alike[" ".join(each.sentence for each in off)].append(policy.name)
+    for text, names in alike.items():
+        yield f"Protections are off in {named('RotationPolicy', names)}. {text}"
+
+
+def no_way_back(pools: Iterable[Pool], policies: Policies) -> Iterator[str]:
+    """Yield a sentence about the NodePools whose Drifted nodes are left to Karpenter by default."""
+    alike = defaultdict(list)
+    for pool in pools:
+        policy = resolve_governance(policies, pool).policy
+        if policy is not None and policy.confines_drift:
+            why = "spec.replicas" if pool.static else "amiDriftAction: ReplaceRootVolume"
+            alike[why].append(pool.name)
+    for why, names in alike.items():
+        yield (
+            f"In {named_pools(names)} ({why}), Karpenter itself rolls out a new image. There is no way"
+            " back if Pods fail on it."
+        )
+
+
 def protections_off(policy: Policy) -> list[TurnedOff]:
     """Return what the policy turns off, with the most costly first.
 
@@ -31,7 +62,7 @@ def protections_off(policy: Policy) -> list[TurnedOff]:
         cost = "a new image is neither tested nor rolled out in the windows"
         off.append(TurnedOff("rotateDrifted: false", cost))
     if not policy.manage_budgets:
-        cost = "only your own disruption budgets keep Karpenter from draining nodes at any hour"
+        cost = "only your own disruption budgets keep Karpenter from replacing nodes at any hour"
         off.append(TurnedOff("manageBudgets: false", cost))
     if policy.recreate:
         cost = "Pods wait for each new node, and cannot go back if they fail there"

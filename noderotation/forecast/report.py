@@ -51,7 +51,7 @@ from noderotation.forecast.model.status.safety_status import (
     drift_loop_of,
 )
 from noderotation.forecast.new_node_notes import new_node_notes
-from noderotation.forecast.set_up_notes import missing_reserves
+from noderotation.forecast.protections import no_way_back
 from noderotation.forecast.snapshot import Snapshot
 from noderotation.forecast.wording import counted, local, named
 
@@ -154,7 +154,7 @@ def build_report(
     # Without any policy, a note for each NodePool that no policy selects would say nothing.
     notes = [n for n in check_result.notes if cluster.fleet.policies or n.topic != "no policy"]
     notes += _removal_notes(cluster.fleet, lives)
-    notes += map(Note, missing_reserves(cluster.fleet, cluster.fleet.pools()))
+    notes += map(Note, no_way_back(cluster.fleet.pools(), cluster.fleet.policies))
     notes += (
         Note(f"NodePool {each.pool} has ageThreshold: auto. {change.sentences}", each.pool)
         for each in check_result.figures

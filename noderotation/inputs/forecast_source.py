@@ -81,7 +81,9 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
 def _with_flags(source: Source, cluster: Snapshot, now: datetime, *, is_proposal: bool) -> Snapshot:
     """Return the cluster as the flags describe it. They apply both before and after a manifest."""
     if source.graceful_drain or source.protect_last_replica:
-        cluster = cluster.with_graceful_drain(protect_last_replica=source.protect_last_replica)
+        # The chart turns the setting on, unless the installation has declined it.
+        protects = source.protect_last_replica or not cluster.fleet.drain_rules.has_settings
+        cluster = cluster.with_graceful_drain(protect_last_replica=protects)
     if source.as_if_active:
         cluster = cluster.as_if_active()
     if source.new_image:

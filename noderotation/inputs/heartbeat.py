@@ -38,7 +38,7 @@ def heartbeat_of(
         if since is None:
             return None
         return Heartbeat(since, newest.get(CLUSTER, since), is_live=True)
-    # An older release writes no heartbeat.
+    # A dump of an older release has no heartbeat.
     if found.at is None:
         return None
     source = policies[found.policy].source

@@ -6,6 +6,7 @@ from typing import Final
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
 from hooks.rotation.disruption.budgets import drift_budgets_of
+from hooks.rotation.model.disruption import without_default_reasons
 from noderotation.inputs.documents import Json, mapping_at, text_at
 from noderotation.inputs.merging import PDB, Path, differences, value_at
 
@@ -107,7 +108,10 @@ def _unmodelled_items(old: Json, new: Json, path: Path) -> Iterator[str]:
 
 def _items_at(pool: Json, path: Path) -> list[Json]:
     items = value_at(pool, path)
-    return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
+    if not isinstance(items, list):
+        return []
+    plain = without_default_reasons(items) if path[-1] == "budgets" else items
+    return [item for item in plain if isinstance(item, dict)]
 
 
 def _may_scale(old: Json, new: Json) -> bool:

@@ -1,10 +1,11 @@
-"""Finds settings in a RotationPolicy manifest that are valid, but do not turn on the feature that they name.
+"""Finds settings in a RotationPolicy manifest that are valid, but have no effect.
 
-The API server removes the traces of these mistakes when it stores the policy, so only a file shows them.
+The parsed policy does not show them, because it cannot tell a default from what the user has written.
 """
 
 from collections.abc import Iterator
 
+from hooks.protocol.policy_formats import NO_DEADLINE
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from noderotation.inputs.documents import Json, mapping_at
 
@@ -23,10 +24,37 @@ def ignored_settings(policy: Json) -> Iterator[Finding]:
     if mapping_at(spec, "surge").get("successorNodePools", {}) is None:
         yield warning(
             ObjectCode.SETTING_IGNORED,
-            "spec.surge.successorNodePools has no value (null). The API server drops the field, so each "
-            "node is replaced in its own NodePool. To select all NodePools, write "
+            "spec.surge.successorNodePools has no value (null). The API server drops the field, so "
+            "each node's own NodePool is asked first. To let Karpenter choose among all NodePools, write "
             "`successorNodePools: {}`.",
             "spec.surge.successorNodePools",
+        )
+    drift = mapping_at(spec, "drift")
+    is_off = (
+        drift.items()
+        <= {"soak": "0s", "deadline": NO_DEADLINE, "repairOutsideWindows": False}.items()
+    )
+    if spec.get("rotateDrifted") is False and not is_off:
+        yield warning(
+            ObjectCode.SETTING_IGNORED,
+            "spec.drift has no effect, because noderotation does not rotate Drifted nodes under this "
+            "policy. Remove rotateDrifted: false, or remove spec.drift.",
+            "spec.drift",
+        )
+    safety = mapping_at(spec, "safety")
+    if safety.get("detachPods") is True and spec.get("strategy") in ("Surge", "Recreate"):
+        yield warning(
+            ObjectCode.SETTING_IGNORED,
+            "spec.safety.detachPods unblocks no node, because only the default strategy, MoveFirst, detaches"
+            " a healthy Pod. Remove strategy, or remove the field.",
+            "spec.safety.detachPods",
+        )
+    if safety.get("workloadChecks") == "Warn":
+        yield warning(
+            ObjectCode.SETTING_IGNORED,
+            "spec.safety.workloadChecks: Warn has no effect, because the workload checks are always"
+            " enforced. Remove the field.",
+            "spec.safety.workloadChecks",
         )
     pre_pull = mapping_at(spec, "prePull")
     fields = [key for key in ("timeout", "failurePolicy", "imagePullSecrets") if key in pre_pull]

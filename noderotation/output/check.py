@@ -9,7 +9,7 @@ from typing import Final, override
 
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
-from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.policy.schedule import Schedule, age_before_reserve
 from hooks.rotation.policy.windows import HORIZON, occurrences
 from noderotation.forecast.check_report import PoolSchedule, Report, Row
 from noderotation.forecast.node_life import Change, format_life
@@ -167,7 +167,7 @@ def as_short_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) 
 
 def _short_advice(report: Report, advice: Sequence[Advice]) -> str:
     """Return the advice on consolidation without its disruption budgets."""
-    text = "Consolidation can run during rotations. Set manageBudgets: true to pause it."
+    text = "Consolidation can run during rotations. Remove manageBudgets: false to pause it."
     exposed = [each.pool for each in advice if each.pool and each.pool in report.gaps]
     if not exposed:
         return text
@@ -275,7 +275,12 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
         if schedule.continuous:
             last = f"the last {format_human_duration(schedule.window_lead + schedule.max_rotation_time)}"
         expiry = f"it expires at age {format_human_duration(lifetime)}"
-        yield f"A node is rotated in {last} before {expiry}."
+        life = entry.life
+        early = lifetime if life is None else age_before_reserve(life.timetable.policy, lifetime)
+        if early < lifetime and age == early:
+            yield f"A node is due at age {format_human_duration(early)}, and {expiry}."
+        else:
+            yield f"A node is rotated in {last} before {expiry}."
         return
     if not entry.expire_after_valid or (age is not None and age <= ZERO):
         return

@@ -93,8 +93,8 @@ def effect_blocks(
         pools = _pools([each.pool.name for each in changes if each.disruptions])
         yield (
             f"{unpaused} It can also replace nodes for {' or '.join(reasons)} in {pools}."
-            " A policy with rotateDrifted and manageBudgets stops that, in a NodePool whose manifest lists no"
-            " disruption budgets."
+            " A policy with the default settings stops that, in a NodePool whose manifest lists no disruption"
+            " budgets."
         )
     else:
         yield f"{unpaused} Disruption budgets stop its drift, and its consolidation of non-empty nodes."

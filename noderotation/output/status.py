@@ -12,7 +12,7 @@ from noderotation.forecast.model.plan.failed_nodes import affecting
 from noderotation.forecast.model.requests.outcomes import unblocked
 from noderotation.forecast.model.status.pool_status import PoolStatusReport
 from noderotation.forecast.new_node_notes import NEW_NODES
-from noderotation.forecast.set_up_notes import UNUSED_POLICY
+from noderotation.forecast.set_up_notes import PROTECTIONS, UNUSED_POLICY
 from noderotation.forecast.status_report import StatusReport
 from noderotation.forecast.wording import all_named, counted, local, named
 from noderotation.output import failed_nodes
@@ -50,7 +50,8 @@ def status_text(report: StatusReport, *, everything: bool = False) -> str:
         below_table.append(paragraph(_NOTES, _LEGEND, screen))
     unused = [note.text for note in report.notes if note.topic == UNUSED_POLICY]
     unready = [note.text for note in report.notes if note.topic == NEW_NODES]
-    notes = [note for note in report.notes if note.topic not in {UNUSED_POLICY, NEW_NODES}]
+    off = [note for note in report.notes if note.topic == PROTECTIONS]
+    notes = [n for n in report.notes if n.topic not in {UNUSED_POLICY, NEW_NODES, PROTECTIONS}]
     topics = [
         [] if report.standstill is None else [paragraph(0, report.standstill.message, screen)],
         present_parts({each.pool: each.present for each in pools}, now, screen),
@@ -68,7 +69,11 @@ def status_text(report: StatusReport, *, everything: bool = False) -> str:
         [paragraph(_NOTES, f"note: {note}", screen) for note in notes],
     ]
     hint = SEE_ALL if len(pools) <= 1 else "Add a NodePool's name, or --all, to see the rest."
-    return "\n".join(fit_lines(one_screen(topics, screen, hint), terminal_width()))
+    lines = one_screen(topics, screen, hint)
+    # What is turned off is no news, so it must not push a problem off the screen.
+    topics[-1] += (paragraph(_NOTES, f"note: {note}", screen, least=2) for note in off)
+    longer = one_screen(topics, screen, hint)
+    return "\n".join(fit_lines(longer if set(lines) <= set(longer) else lines, terminal_width()))
 
 
 def _doubts(pools: Sequence[PoolStatusReport], now: datetime) -> Iterator[str]:

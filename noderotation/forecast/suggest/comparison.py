@@ -117,7 +117,7 @@ def withdrawals(
             yield name, harm
         elif suspects and not any(each.pool.name in harms for each in suspects):
             # The NodePool waits for the rotations of another one. The one that gains the least gives way.
-            names = [e.pool.name for e in [e for e in suspects if e.adds_drift] or suspects]
+            names = [e.pool.name for e in [e for e in suspects if e.takes_over_drift] or suspects]
             other = min(names, key=lambda other: _gain(before[other], after[other]))
             yield other, f"{harm} in NodePool {name}, which runs the same workloads"
 

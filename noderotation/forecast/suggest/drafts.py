@@ -11,7 +11,6 @@ from datetime import datetime
 from itertools import count
 from typing import Final
 
-from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector
@@ -158,8 +157,6 @@ def _names_for(group: Draft) -> Iterator[str]:
     yield stem
     if len(group.names) > _MAX_NAMED and policy.closes_ahead:
         yield f"{stem}-jobs"
-    if len(group.names) > _MAX_NAMED and policy.max_age is not None:
-        yield f"{stem}-max-age-{format_manifest_duration(policy.max_age)}"
     # The name is also used as a label's value.
     own = "-".join((stem, *group.names))[:_MAX_STEM_LENGTH].rstrip("-.")
     yield own

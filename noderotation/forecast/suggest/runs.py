@@ -12,6 +12,7 @@ from typing import Final
 
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.governance import as_applied_to
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import DAY
 from noderotation.forecast.model.engine.simulated_node import Assumptions, SimulatedNode
@@ -79,7 +80,9 @@ class Forecaster:
         key = run, tuple(policies.get(policy_name(state)) for state in run.states)
         if key not in self._cache:
             states = [
-                with_policy(s, policies[policy_name(s)]) if policy_name(s) in policies else s
+                with_policy(s, as_applied_to(policies[policy_name(s)], s.obs.pool))
+                if policy_name(s) in policies
+                else s
                 for s in run.states
             ]
             results = simulate(states, self._now, replace(self._assumed, span=run.span))

@@ -5,29 +5,30 @@ from dataclasses import replace
 from hooks import names
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.unrotatable import is_retired
+from noderotation.forecast.defaults import minimal_policy
 from noderotation.forecast.fallback_capacity import is_preferred
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.other_pools import has_room_elsewhere, pools_taking_over
-from noderotation.forecast.recommended import RECOMMENDED_POLICY
 
 
 def with_successor_pools(fleet: Fleet, obs: Observation, policy: Policy) -> Policy:
-    """Return the policy with a choice of NodePools, if the NodePool is weighted or retired."""
+    """Return the policy with a free choice of NodePools, if the NodePool is weighted.
+
+    A retired NodePool asks the others by default, so it only needs to accept their capacity type.
+    """
     if not policy.move_first or obs.pool.static:
         return policy
     # The NodePools often differ in just the capacity type.
     required = tuple(key for key in policy.required if key != names.CAPACITY_TYPE_LABEL)
-    choosing = policy
     if required != policy.required:
-        choosing = replace(policy, required=required or RECOMMENDED_POLICY.required)
-    if policy.successor_pools is None:
-        # Karpenter itself considers all NodePools, and this selector needs no label.
-        choosing = replace(choosing, successor_pools=Selector())
-    if is_retired(obs.pool) or _is_weighted(fleet, obs, choosing):
-        return choosing
-    return policy
+        required = required or minimal_policy().required
+    accepting = replace(policy, required=required)
+    if is_retired(obs.pool):
+        return accepting
+    # Karpenter itself considers all NodePools, and so does the default selector.
+    choosing = replace(accepting, prefers_own_pool=False)
+    return choosing if _is_weighted(fleet, obs, choosing) else policy
 
 
 def _is_weighted(fleet: Fleet, obs: Observation, policy: Policy) -> bool:
@@ -49,7 +50,7 @@ def _is_weighted(fleet: Fleet, obs: Observation, policy: Policy) -> bool:
 
 def can_be_emptied(fleet: Fleet, obs: Observation, policy: Policy) -> bool:
     """Return whether rotations can move Pods of the NodePool to another one."""
-    if obs.pool.not_ready is not None:
+    if obs.pool.not_ready is not None or not policy.move_first:
         return False
     if not obs.claims:
         return has_room_elsewhere(policy, obs.pool, fleet.policies, fleet.pools())

@@ -19,6 +19,7 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from noderotation.forecast.expected_budgets import with_expected_budgets
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Assumptions, SimulatedNode
 from noderotation.forecast.model.plan.plan import ExistingNodes, initial_states_of
@@ -92,7 +93,8 @@ def _rotate_ahead(policy: Policy, scope: _Scope) -> Policy:
 
 def _parallelism(lanes: int, policy: Policy, scope: _Scope) -> Policy:
     lanes = min(lanes, scope.size)
-    if policy.recreate or lanes <= policy.for_nodes(scope.size).parallelism:
+    is_static = all(pool.static for pool in scope.pools)
+    if policy.recreate or is_static or lanes <= policy.for_nodes(scope.size).parallelism:
         return policy
     return policy.with_parallelism(lanes)
 
@@ -181,7 +183,12 @@ def tune(
             size = max(len(fleet.claims_of(pool)) for pool in group.names)
             members = [each.changed for each in group.members]
             scopes[name] = _Scope(members, group.origin or DEFAULT_POLICY, size, slow, now)
-    fleet = replace(fleet, policies=tuple(policies.values()), node_pools=pools, suspended=False)
+    listed = tuple(policies.values())
+    pools = {
+        name: with_expected_budgets(pool, listed, now, read_at=None, is_proposal=True)
+        for name, pool in pools.items()
+    }
+    fleet = replace(fleet, policies=listed, node_pools=pools, suspended=False)
     excludes = any(each.end > now for group in free for each in group.policy.exclusions)
     shortest = SHORTEST_SPAN if excludes else _SHORTEST_SLOW_SPAN
     states = initial_states_of(fleet, now)

@@ -1,53 +1,71 @@
 """Convert a policy back into a RotationPolicy manifest, without the fields that have their default."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from datetime import timedelta
 from typing import Any, Final
 
 from hooks import names
-from hooks.rotation.model.durations import format_manifest_duration, format_timestamp
+from hooks.protocol.ownership import member_at
+from hooks.protocol.policy import parse_policy
+from hooks.protocol.policy_formats import NO_DEADLINE
+from hooks.rotation.model.durations import ZERO, format_manifest_duration, format_timestamp
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.policy import DEFAULT_JOBS, DEFAULT_POLICY, Jobs, Policy
+from hooks.rotation.model.policy import DEFAULT_JOBS, InvalidPolicy, Jobs, Policy
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.windows import day_names, format_clock
+from noderotation.forecast.defaults import policy_object, window_fields
 
 type Fields = dict[str, Any]
+type Settings = dict[tuple[str, ...], object]
+"""The JSON value of each field of a ``spec``, by its path. None stands for a field that is not set."""
 _OFF: Final = {"enabled": False}
 
 
-def manifest_of(policy: Policy, stored: Policy | None = None) -> Fields:
-    """Return the RotationPolicy object that parses into ``policy``.
+def manifest_of(policy: Policy, stored: Mapping[str, Any] | None = None) -> Fields:
+    """Return the shortest RotationPolicy object that parses into ``policy``.
 
-    A setting that differs from the ``stored`` policy is written even if it has its default, because
+    A field that the ``stored`` object has with another value is written even if it has its default, because
     ``kubectl apply`` does not remove the fields that another tool has set.
     """
     spec = {
         "nodePoolSelector": _selector(policy.selector),
-        "maintenanceWindows": [
-            {
-                "timezone": window.timezone,
-                "days": day_names(window.days),
-                "start": format_clock(window.start),
-                "end": format_clock(window.end),
-            }
-            for window in policy.windows
-        ],
-        **_differences(_settings(policy), _settings(DEFAULT_POLICY), _settings(stored or policy)),
+        "maintenanceWindows": list(map(window_fields, policy.windows)),
     }
+    before = None if stored is None else parse_policy(stored)
+    old = _settings(before) if isinstance(before, Policy) else {}
+    settings = _settings(policy)
+    overriding = {
+        path
+        for path in old
+        if old[path] != settings[path] and member_at(stored, "spec", *path) is not None
+    }
+    # Some defaults depend on other fields, so only the parser knows which fields can be left out.
+    for path in [path for path in settings if path not in overriding]:
+        fewer = {key: value for key, value in settings.items() if key != path}
+        if settings[path] is None or _parsed(spec, fewer) == _parsed(spec, settings):
+            settings = fewer
+    spec |= _nested(settings)
     if policy.jobs != DEFAULT_JOBS:
         jobs = policy.jobs
-        spec["jobs"] = (
-            {"enabled": False} if jobs is None else _differences(_jobs(jobs), _jobs(Jobs()))
-        )
+        spec["jobs"] = _OFF if jobs is None else _differences(_jobs(jobs), _jobs(Jobs()))
     if policy.pre_pull is not None:
-        settings = _differences(_pre_pull(policy.pre_pull), _pre_pull(PrePull()))
-        spec["prePull"] = {"enabled": True, **settings}
-    return {
-        "apiVersion": f"{names.POLICY_GROUP}/{names.POLICY_VERSION}",
-        "kind": names.POLICY_KIND,
-        "metadata": {"name": policy.name},
-        "spec": spec,
-    }
+        changed = _differences(_pre_pull(policy.pre_pull), _pre_pull(PrePull()))
+        spec["prePull"] = {"enabled": True, **changed}
+    return policy_object(policy.name, spec)
+
+
+def _parsed(spec: Fields, settings: Settings) -> Policy | InvalidPolicy:
+    given = {path: value for path, value in settings.items() if value is not None}
+    return parse_policy(policy_object("trial", spec | _nested(given)))
+
+
+def _nested(settings: Settings) -> Fields:
+    spec: Fields = {}
+    for (*sections, name), value in settings.items():
+        section = spec
+        for each in sections:
+            section = section.setdefault(each, {})
+        section[name] = value
+    return spec
 
 
 def with_inert_parts(manifest: Fields, original: Mapping[str, Any]) -> Fields:
@@ -59,10 +77,6 @@ def with_inert_parts(manifest: Fields, original: Mapping[str, Any]) -> Fields:
     for key in ("jobs", "prePull"):
         if (section := original["spec"].get(key)) and spec.get(key, _OFF) == _OFF:
             spec[key] = section | _OFF if key == "prePull" else section
-    # Without these fields, the next run would turn the settings on.
-    for key in ("rotateDrifted", "manageBudgets"):
-        if original["spec"].get(key) is False:
-            spec.setdefault(key, False)
     for key in ("labels", "annotations"):
         written = original["metadata"].get(key)
         if isinstance(written, dict) and original["metadata"]["name"] == metadata["name"]:
@@ -72,24 +86,35 @@ def with_inert_parts(manifest: Fields, original: Mapping[str, Any]) -> Fields:
 
 def changed_settings(policy: Policy, origin: Policy) -> Fields:
     """Return the settings, apart from the windows, in which ``policy`` differs from ``origin``, by path."""
-    new, old = (_settings(p) | {"jobs": _jobs(p.jobs or Jobs())} for p in (policy, origin))
-    changed: Fields = {}
-    for name, value in _differences(new, old).items():
-        is_section = isinstance(value, dict)
-        changed |= {f"{name}.{k}": v for k, v in value.items()} if is_section else {name: value}
-    return changed
+    new, old = _settings(policy), _settings(origin)
+    jobs = _differences(_jobs(policy.jobs or Jobs()), _jobs(origin.jobs or Jobs()))
+    changed = {".".join(path): value for path, value in new.items() if value != old[path]}
+    return changed | {f"jobs.{name}": value for name, value in jobs.items()}
 
 
-def _settings(policy: Policy) -> Fields:
+def _settings(policy: Policy) -> Settings:
+    return dict(_flattened(_sections(policy)))
+
+
+def _flattened(fields: Fields, *section: str) -> Iterator[tuple[tuple[str, ...], object]]:
+    for name, value in fields.items():
+        if isinstance(value, dict):
+            yield from _flattened(value, *section, name)
+        else:
+            yield (*section, name), _as_json(value)
+
+
+def _sections(policy: Policy) -> Fields:
     safety = policy.safety
     return {
         "exclusions": [
             {"start": format_timestamp(each.start), "end": format_timestamp(each.end)}
             | ({"reason": each.reason} if each.reason else {})
             for each in policy.exclusions
-        ],
+        ]
+        or None,
         "strategy": policy.strategy,
-        "ageThreshold": "calendar" if policy.by_calendar else policy.age_threshold,
+        "ageThreshold": "calendar" if policy.by_calendar else policy.age_threshold or "auto",
         "maxAge": policy.max_age,
         "minRotationChances": policy.chances,
         "suspend": policy.suspend,
@@ -98,8 +123,8 @@ def _settings(policy: Policy) -> Fields:
         "rotateAhead": policy.rotate_ahead,
         "rotateDrifted": policy.rotate_drifted,
         "drift": {
-            "soak": policy.drift_soak,
-            "deadline": policy.drift_deadline,
+            "soak": policy.drift_soak or ZERO,
+            "deadline": policy.drift_deadline or NO_DEADLINE,
             "repairOutsideWindows": policy.repairs_outside_windows,
         },
         "surge": {
@@ -107,7 +132,7 @@ def _settings(policy: Policy) -> Fields:
             "maxUnavailable": _percentage(policy.unavailable_percent) or 1,
             "cordon": None if policy.cordon is None else policy.cordon.value,
             "readyTimeout": policy.ready_timeout,
-            "deregistrationDelay": policy.deregistration_delay,
+            "deregistrationDelay": policy.deregistration_delay or None,
             "cooldownAfter": policy.cooldown_after,
             "failurePause": policy.failure_pause,
             "retryBackoff": policy.retry_backoff,
@@ -117,7 +142,7 @@ def _settings(policy: Policy) -> Fields:
                 "required": list(policy.required),
                 "preferred": list(policy.preferred),
             },
-            "successorNodePools": policy.successor_pools,
+            "successorNodePools": None if policy.prefers_own_pool else policy.successor_pools,
             "forcefulFallback": {"enabled": policy.fallback},
         },
         "safety": {
@@ -127,7 +152,8 @@ def _settings(policy: Policy) -> Fields:
             "failureThreshold": safety.failure_threshold,
             "operatorManagedBudgets": safety.managed_budgets,
             "detachPods": safety.detaches,
-            "holdWhile": [{"name": each.name, "query": each.query} for each in safety.hold_while],
+            "holdWhile": [{"name": each.name, "query": each.query} for each in safety.hold_while]
+            or None,
         },
     }
 
@@ -152,19 +178,15 @@ def _pre_pull(pre_pull: PrePull) -> Fields:
     }
 
 
-def _differences(fields: Mapping[str, object], *others: Mapping[str, Any]) -> Fields:
-    """Return the fields that differ from those in one of ``others``, as JSON values."""
-    result: Fields = {}
-    for name, value in fields.items():
-        if all(value == other[name] for other in others):
-            continue
-        if isinstance(value, dict):
-            result[name] = _differences(value, *(other[name] for other in others))
-        elif isinstance(value, timedelta):
-            result[name] = format_manifest_duration(value)
-        else:
-            result[name] = _selector(value) if isinstance(value, Selector) else value
-    return result
+def _differences(fields: Fields, other: Fields) -> Fields:
+    """Return the fields that differ from those in ``other``, as JSON values."""
+    return {name: _as_json(value) for name, value in fields.items() if value != other[name]}
+
+
+def _as_json(value: object) -> object:
+    if isinstance(value, timedelta):
+        return format_manifest_duration(value)
+    return _selector(value) if isinstance(value, Selector) else value
 
 
 def _selector(selector: Selector) -> Fields:

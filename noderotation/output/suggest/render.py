@@ -4,15 +4,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
-from hooks.rotation.disruption.managed import Obstacle
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from noderotation.forecast.defaults import DEFAULT_WINDOW
 from noderotation.forecast.model.engine import causes
-from noderotation.forecast.model.plan.policy_changes import DEFAULT_WINDOW
 from noderotation.forecast.ownership import KUBECTL
 from noderotation.forecast.suggest.drafts import Draft
 from noderotation.forecast.suggest.problems import MORE_HOURS, Problem
@@ -23,7 +22,7 @@ from noderotation.forecast.wording import counted, local, named_pools
 from noderotation.output import failed_nodes
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
 from noderotation.output.comparison import MEASURES, measure_fields, measure_rows
-from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
+from noderotation.output.layout import Screen, printable, table_lines
 from noderotation.output.members import finding_fields, node_fields
 from noderotation.output.one_screen import one_screen, paragraph
 from noderotation.output.protection import gap_sentences
@@ -48,6 +47,7 @@ _GISTS: Final[Mapping[str, str]] = {
     ObjectCode.DRIFTED_NODES_STAY: "NodePool disruption budgets block the replacement of Drifted nodes",
 }
 """The meaning of the findings whose own message does not begin with it."""
+_OF_A_GAP: Final = {ObjectCode.DRIFT_OUTSIDE_WINDOWS, ObjectCode.CONSOLIDATION_NOT_PAUSED}
 _BENEFITS_SHOWN: Final = 2
 _WHOLE_SUMMARY: Final = "Add --all to see the benefits, any nodes at risk, and more advice."
 
@@ -59,11 +59,11 @@ def policies_yaml(suggestion: Suggestion) -> str:
 
 def policy_manifest(suggestion: Suggestion, draft: Draft) -> Fields:
     """Return the RotationPolicy object of one suggested policy."""
-    manifest = manifest_of(draft.policy, draft.replaced)
     for original in suggestion.cluster.inputs.policy_manifests:
         if draft.origin and original["metadata"]["name"] == draft.origin.name:
+            manifest = manifest_of(draft.policy, original if draft.replaced else None)
             return with_inert_parts(manifest, original)
-    return manifest
+    return manifest_of(draft.policy)
 
 
 def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
@@ -72,27 +72,18 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
         pools = "every NodePool that no other policy selects"
     comments = {"  nodePoolSelector:": f"for {pools}"}
     comments["metadata:"] = "unchanged" if draft.policy == draft.origin else ""
-    if draft is suggestion.drafts[0] and _differ_in_lifetime(suggestion.drafts):
-        comments["metadata:"] = (
-            "Each expireAfter gets its own maxAge. --max-age would merge policies."
-        )
     if draft.policy.chances < (draft.origin or DEFAULT_POLICY).chances:
         comments["  minRotationChances:"] = "expireAfter is too short for a higher value."
     comments["  jobs:"] = _jobs_caveat(draft)
     savings = _describe_savings(suggestion, draft.names)
-    comments["  maxAge:" if draft.policy.max_age else "  ageThreshold:"] = " ".join(savings)
+    comments["  maxAge:"] = " ".join(savings)
     if not (suggestion.request.hours or draft.origin) and draft.policy.windows == (DEFAULT_WINDOW,):
         comments["spec:"] = "the default hours; see --days, --start, --end, --timezone"
+    elif not (suggestion.request.has_zone or draft.origin):
+        comments["spec:"] = f"The hours are in {zone_of(draft.policy)}. See --timezone."
     for line in yaml_lines(policy_manifest(suggestion, draft)):
         comment = comments.get(line.partition(":")[0] + ":")
         yield f"{line} # {printable(comment)}" if comment else line
-
-
-def _differ_in_lifetime(drafts: Sequence[Draft]) -> bool:
-    """Return whether all policies are new, and two of them are separate only for their ``maxAge``."""
-    kinds = [(each.policy.recreate, each.policy.jobs, each.policy.chances) for each in drafts]
-    ages = {each.policy.max_age for each in drafts}
-    return len(set(kinds)) < len(kinds) and len(ages) > 1 and not any(e.origin for e in drafts)
 
 
 def _describe_savings(suggestion: Suggestion, pools: Iterable[str]) -> Iterator[str]:
@@ -121,11 +112,7 @@ def verdict_text(suggestion: Suggestion) -> str:
 
 def details_text(suggestion: Suggestion) -> str:
     """Return the changes to policies and NodePools, and the unsolved problems, as YAML comments."""
-    unsolved = _describe_unsolved(suggestion)
-    lines = _detail_lines(suggestion, suggestion.steps, unsolved)
-    if len(verdict_text(suggestion).splitlines()) + len(lines) > SCREEN_HEIGHT:
-        lines = _detail_lines(suggestion, _with_template_steps_merged(suggestion), unsolved)
-    return "\n".join(lines)
+    return "\n".join(_detail_lines(suggestion, suggestion.steps, _describe_unsolved(suggestion)))
 
 
 def outlook_text(suggestion: Suggestion) -> str:
@@ -162,31 +149,11 @@ def _describe_costs(suggestion: Suggestion) -> Iterator[str]:
         yield f"Cost in {format_human_duration(suggestion.compared_span)}: {costs}."
 
 
-def _with_template_steps_merged(suggestion: Suggestion) -> Sequence[Step]:
-    """Return the steps with one sentence in place of the commands, if ``expireAfter`` needs several."""
-    fixed = [change.fixes for change in suggestion.changes]
-    if fixed.count(Code.MAX_AGE_WITHOUT_RESERVE) <= 1:
-        return suggestion.steps
-    commands = {change.command for change in suggestion.changes if change.fixes}
-    limit = f"Set terminationGracePeriod ({Code.TGP_UNSET}). " if Code.TGP_UNSET in fixed else ""
-    message = (
-        f"{limit}Lengthen expireAfter beyond maxAge, or keep it and lower --max-age. A template change"
-        " drifts all nodes once. `--output json` has the commands."
-    )
-    others = [
-        step
-        for step in suggestion.steps
-        if commands.isdisjoint((*step.commands, *(each.command for each in step.for_git)))
-    ]
-    return [*others, Step("changeNodePools", message, required=False)]
-
-
 def brief_text(suggestion: Suggestion) -> str:
-    """Return a summary that omits the benefits, the optional changes and the causes of unsolved problems."""
-    required = [step for step in suggestion.steps if step.required]
+    """Return a summary that omits the benefits and the causes of unsolved problems."""
     texts = (_verdict(suggestion), *_describe_costs(suggestion), _WHOLE_SUMMARY)
     closing = (line for text in texts for line in _comment(text))
-    return "\n".join((*_detail_lines(suggestion, required, ()), *closing))
+    return "\n".join((*_detail_lines(suggestion, suggestion.steps, ()), *closing))
 
 
 def _detail_lines(
@@ -206,9 +173,8 @@ def _detail_lines(
 
 def _step_lines(steps: Sequence[Step]) -> Iterator[str]:
     for number, step in enumerate(steps, 1):
-        need = "Required" if step.required else "Optional"
         lines = (*step.commands, *git_edits(step))
-        yield from _comment(f"{number}. {need}: {step.message}{':' if lines else ''}")
+        yield from _comment(f"{number}. {step.message}{':' if lines else ''}")
         yield from (f"#   {printable(line)}" for line in lines)
 
 
@@ -291,8 +257,8 @@ def _expiry_verdict(suggestion: Suggestion) -> str:
         is_refused = any(each.outcome == "unchanged" for each in suggestion.problems)
         why = "your flags would make nodes expire" if is_refused else "no tested change is better"
         return f"Keep your current policies: {why}. If you keep them, {outcome}."
-    is_enough = all(step.action == "applyPolicies" for step in suggestion.steps if step.required)
-    changes = "" if is_enough else " and the required steps"
+    is_enough = all(step.action == "applyPolicies" for step in suggestion.steps)
+    changes = "" if is_enough else " and steps"
     today = f"If you change nothing, {suggestion.expiring_today or 'none'} will."
     text = f"With these policies{changes}, {outcome}. {today}"
     if count == suggestion.expiring_today and suggestion.is_strengthened:
@@ -302,10 +268,7 @@ def _expiry_verdict(suggestion: Suggestion) -> str:
 
 def _describe_gaps(suggestion: Suggestion) -> list[str]:
     """Return what the comparison does not count, because Karpenter can do it at any time."""
-    # The other gaps have a note or a finding of their own.
-    return gap_sentences(
-        {name: gap for name, gap in suggestion.gaps.items() if gap.obstacle is Obstacle.BUILT_IN}
-    )
+    return gap_sentences(suggestion.gaps)
 
 
 def _describe_left_out(suggestion: Suggestion) -> Iterator[str]:
@@ -345,9 +308,7 @@ def _period(suggestion: Suggestion) -> str:
 
 
 def _dependent_pools(suggestion: Suggestion) -> list[str]:
-    return sorted(
-        {pool for change in suggestion.changes if change.required for pool in change.pools}
-    )
+    return sorted({pool for change in suggestion.changes for pool in change.pools})
 
 
 def _describe_nodes(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
@@ -394,10 +355,12 @@ def _late_start(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
 
 
 def _describe_findings(suggestion: Suggestion) -> Iterator[str]:
-    """Yield the gist of each finding of ``check`` that no optional change has named."""
-    named = {(change.fixes, pool) for change in suggestion.changes for pool in change.pools}
+    """Yield the gist of each finding of ``check``."""
     alike = defaultdict(list)
-    for row in (row for row in suggestion.findings if (row.finding.code, row.pool) not in named):
+    for row in suggestion.findings:
+        # The gap has its own sentence, with the fix.
+        if row.pool in suggestion.gaps and row.finding.code in _OF_A_GAP:
+            continue
         alike[row.finding.severity, row.finding.code, None if row.pool else row.policy].append(row)
     for (severity, code, policy), rows in alike.items():
         gists = [_GISTS.get(code) or row.finding.message.partition(". ")[0] for row in rows]
@@ -456,18 +419,22 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             {
                 # `changeNodePools`, `install` or `applyPolicies`. The steps are in their order.
                 "action": step.action,
-                "required": step.required,
+                # Always true.
+                "required": True,
                 "message": ". ".join((step.message, *git_edits(step))),
                 "commands": list(step.commands),
-                "helmValues": dict(step.helm_values),
+                # Always empty, because the chart needs no values.
+                "helmValues": {},
             }
             for step in suggestion.steps
         ],
         "nodePoolChanges": [
             {
                 "nodePools": list(change.pools),
-                "required": change.required,
-                "driftsNodes": change.drifts,
+                # Always true.
+                "required": True,
+                # Always false.
+                "driftsNodes": False,
                 "message": f"{change.purpose}.",
                 # A JSON merge patch.
                 "patch": change.patch,

@@ -12,15 +12,14 @@ from hooks import names
 from hooks.protocol.disruption import parse_disruption
 from noderotation.commands.main import group
 from tests.support.forecast.drift import drifted, said
-from tests.support.forecast.dumps import NO_DRIFT, Object, dump, node, policy, pool
+from tests.support.forecast.dumps import NO_DRIFT, Object, dump, minimal, node, policy, pool
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.scenarios.managed_budgets import DAY, DEFAULT, HOUR, OWN, Managed
 from tests.support.scenarios.policies import stamp
 
 pytestmark = pytest.mark.long
 
-MANAGING = policy(**RECOMMENDED_SPEC)
+MANAGING = minimal()
 OWNED: Object = {"f:spec": {"f:disruption": {"f:budgets": {}}}}
 
 

@@ -58,7 +58,7 @@ def test_a_dump_from_flux_gets_no_advice_about_a_manifest(added: Object, command
         nodepool = stored_pool({"nodes": nodes} | added, **BY_FLUX)
         return said(f"{command} -o json", MANAGING, nodepool, node("a", "100h"))
 
-    advice = {"status": "BudgetsInManifest", "suggest": "remove budgets from the manifest"}[command]
+    advice = {"status": "BudgetsInManifest", "suggest": "Remove budgets from the manifest"}[command]
     assert (advice in answer("10%"), advice in answer("20%")) == (False, True)
 
 

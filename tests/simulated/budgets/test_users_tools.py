@@ -161,7 +161,6 @@ def test_a_block_from_before_the_installation_stays(stage: Managed) -> None:
     stage.add_pool(budgets=[OWN, BLOCK])
     stage.govern()
     suggested = said(stage.command_at_once("suggest", "--all", f"--at={stamp(stage.now())}"))
-    assert "`suggest --apply` removes them" not in suggested
     assert "Your own disruption budget for Drifted stays in NodePool pa" in suggested
     stage.uninstall()
     for _ in range(2):

@@ -41,11 +41,6 @@ def extra_seconds(changes: Sequence[Change], claims: set[str]) -> float:
         pytest.param(None, {DO_NOT_DISRUPT: "true"}, id="alone and blocked"),
         pytest.param({}, {}, id="surge"),
         pytest.param(
-            {"safety": {"workloadChecks": "Warn", "canarySoak": "0s"}},
-            {DO_NOT_DISRUPT: "true"},
-            id="blocked",
-        ),
-        pytest.param(
             {"prePull": {"enabled": True}, "surge": {"deregistrationDelay": "3m"}}, {}, id="waits"
         ),
     ],

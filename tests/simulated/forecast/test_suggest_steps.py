@@ -20,8 +20,9 @@ from noderotation.commands.main import group
 from noderotation.simulator.verdict.queries import POOL_LABEL
 from tests.support.drain.graceful_drain import install_graceful_drain
 from tests.support.forecast.deadlines import HOUR, MINUTE, deadline_of, skip_to
+from tests.support.forecast.truth import minimal_for
 from tests.support.scenarios.manifests import Shape
-from tests.support.scenarios.policies import policy, stamp
+from tests.support.scenarios.policies import stamp
 from tests.support.scenarios.stage import Object
 from tests.support.scenarios.world import World
 from tests.support.sizes import sized
@@ -109,9 +110,8 @@ def follow(stage: DirectStage, words: list[str], advice: Advice, stack: ExitStac
                 stage.api.patch("NodePool", name, {"metadata": {"labels": {key: value}}})
         case ["kubectl", "apply", "-f", "policies.yaml"]:
             stage.api.apply_objects(*advice.policies)
-        case ["helm", *_, values]:
-            protects = "recommended=true" in values.split(",")
-            stack.callback(install_graceful_drain(stage, protect_last_replica=protects).die)
+        case ["helm", "install", *_]:
+            stack.callback(install_graceful_drain(stage, protect_last_replica=True).die)
         case _:
             pytest.fail(f"The test does not know the command {words}.")
 
@@ -141,7 +141,7 @@ def test_no_step_makes_karpenter_drain_a_node_outside_a_window(seed: int) -> Non
         )
         if chance.random() < 0.25:
             window = {"timezone": "UTC", "days": ["Sun"], "start": "01:00", "end": "02:00"}
-            stage.api.apply_objects(policy("w0", maintenanceWindows=[window], minRotationChances=1))
+            stage.api.apply_objects(minimal_for("w0", window, minRotationChances=1))
         advice = advice_for(stage, opens)
         began = stage.now()
 
@@ -168,8 +168,6 @@ def test_no_step_makes_karpenter_drain_a_node_outside_a_window(seed: int) -> Non
         stage.pause((WINDOW + LONGEST_ROTATION + timedelta(minutes=30)).total_seconds())
         drained = drains(stage, began)
 
-    retiring = re.findall(r"nodepool ([^']*)'[^']*retired", advice.summary)
-    emptied = set(re.findall(r"w\d", " ".join(retiring)))
-    for pool, at in drained.values():
-        assert opens <= at < opens + WINDOW + LONGEST_ROTATION * (pool not in emptied), drained
-    assert governed | emptied <= {pool for pool, _ in drained.values()}, advice.summary
+    for _, at in drained.values():
+        assert opens <= at < opens + WINDOW + LONGEST_ROTATION, drained
+    assert governed <= {pool for pool, _ in drained.values()}, advice.summary

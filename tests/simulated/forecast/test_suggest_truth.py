@@ -131,7 +131,7 @@ def test_no_node_expires_unless_suggest_said_so(seed: int) -> None:
         excused = set(result["summary"]["dependsOnChangesTo"])
         if chance.random() < 0.8:
             excused = set()
-            for change in (each for each in result["nodePoolChanges"] if each["required"]):
+            for change in result["nodePoolChanges"]:
                 for name in change["nodePools"]:
                     stage.api.patch("NodePool", name, change["patch"])
         stage.api.apply_objects(*result["policies"])

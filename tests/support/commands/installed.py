@@ -11,6 +11,7 @@ from hooks.protocol.policy import parse_policy
 from hooks.rotation.disruption.managed import wanted_change
 from hooks.rotation.state.records import to_annotation
 from hooks.sync.rotationpolicy import sync
+from noderotation.apply.edits import as_written_by_user
 from noderotation.simulator.cluster.httpapi.targets import prefix_of
 from noderotation.simulator.cluster.store.kinds import SERVED
 from tests.support.api.standin import Reply, Seen, StandIn
@@ -139,9 +140,11 @@ class Installed:
         return {obj["metadata"]["name"]: obj for obj in found}
 
     def settings(self) -> dict[str, Any]:
-        """Return a copy of the spec and the labels of each NodePool and policy."""
+        """Return a copy of the spec and the labels of each NodePool and policy, as the user wrote them."""
         return {
-            name: copy.deepcopy((obj["spec"], obj["metadata"].get("labels") or {}))
+            name: copy.deepcopy(
+                (as_written_by_user(obj)["spec"], obj["metadata"].get("labels") or {})
+            )
             for name, obj in (self.stored(POOLS) | self.stored(POLICIES)).items()
         }
 

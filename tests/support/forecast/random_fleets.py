@@ -8,7 +8,7 @@ from typing import Any
 
 import yaml
 
-from tests.support.forecast.dumps import DAYS, Object, at, budget, policy, run
+from tests.support.forecast.dumps import DAYS, Object, at, budget, minimal, run
 from tests.support.forecast.suggestions import HOUR, a_pool, drifted, prose
 from tests.support.hook_calls.mergepatch import merged
 
@@ -20,8 +20,7 @@ def follow(world: list[Object], flags: str = "") -> tuple[list[Object], str]:
     done = run(f"suggest {flags}", *world)
     assert done.exit_code < 2, done.output
     objects = {(e["kind"], e.get("metadata", {}).get("name", id(e))): e for e in world}
-    required = re.split(r"# \d+\. Optional", done.stderr)[0]
-    commands = re.findall(r"^#   kubectl ((?:label|patch) .*)", required, re.MULTILINE)
+    commands = re.findall(r"^#   kubectl ((?:label|patch) .*)", done.stderr, re.MULTILINE)
     for verb, *words in map(shlex.split, commands):
         if verb == "label":
             key, value = words[-1].split("=")
@@ -50,9 +49,9 @@ def a_policy(name: str, labels: Object, chance: Random) -> Object:
     options: Object = {
         "exclusions": [{"start": at(f"{start}h"), "end": at(f"{start + length}h")}],
         "minRotationChances": chance.choice([1, 3]),
-        "ageThreshold": chance.choice(["calendar", "calendar", "100h"]),
-        "rotateAhead": True,
-        "rotateDrifted": True,
+        "ageThreshold": chance.choice(["auto", "auto", "100h"]),
+        "rotateAhead": False,
+        "rotateDrifted": False,
         "surge": chance.choice(
             [
                 {"parallelism": 3},
@@ -65,12 +64,12 @@ def a_policy(name: str, labels: Object, chance: Random) -> Object:
     rare = {
         "suspend": True,
         "strategy": "Recreate",
-        "safety": {"workloadChecks": "Warn"},
+        "safety": {"onLastChance": "Expire"},
         "typo": 1,
     }
     spec = {key: value for key, value in options.items() if chance.random() < 0.35}
     spec |= {key: value for key, value in rare.items() if chance.random() < 0.05}
-    made = policy(chance.choice(["02:00-02:30", "02:00-03:00", "22:00-04:00"]), **spec)
+    made = minimal(chance.choice(["02:00-02:30", "02:00-03:00", "22:00-04:00"]), **spec)
     made["spec"]["nodePoolSelector"] = {"matchLabels": labels} if labels else {}
     made["spec"]["maintenanceWindows"][0]["days"] = chance.choice([DAYS, DAYS[:4], ["Wed", "Sat"]])
     return named(name, made)

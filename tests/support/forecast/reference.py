@@ -64,6 +64,9 @@ def replacements(
                 own = left(at, born)
                 if own <= 1 or (own <= policy.chances and left(at, at) > own):
                     return at
+                # The reserve is a week, or a quarter of the life.
+                if (due := born + life - min(7 * 1440 * MINUTE, life / 4)) < end:
+                    return max(at, due)
         return born + life
 
     count = 0

@@ -6,7 +6,6 @@ from typing import Any
 
 from tests.support.forecast.dumps import KEPT, Object, at, node, pod, pool, run
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 
 HOUR = "--start 02:00 --end 03:00"
 SIZE = {"cpu": "4", "memory": "16Gi"}
@@ -21,16 +20,9 @@ def prose(summary: str) -> str:
 
 
 def settings(result: Any) -> list[Object]:
-    """Return the settings of each policy, apart from those that have their recommended value."""
-
-    def unusual(spec: Object, usual: Object) -> Object:
-        return {
-            key: unusual(value, usual[key]) if key == "surge" else value
-            for key, value in spec.items()
-            if value != usual.get(key)
-        }
-
-    return [unusual(settings_of(each["spec"]), RECOMMENDED_SPEC) for each in result["policies"]]
+    """Return what each policy has besides its selector and its windows."""
+    required = {"nodePoolSelector", "maintenanceWindows"}
+    return [{k: v for k, v in p["spec"].items() if k not in required} for p in result["policies"]]
 
 
 def governing(*objects: Object) -> dict[str, str]:
@@ -62,8 +54,8 @@ def limited(name: str, count: int, room: int) -> Object:
     return pool(name, limits={"cpu": 4 * count + room}) | {"status": used}
 
 
-def with_changes(result: Any, objects: list[Object], *, optional: bool = False) -> list[Object]:
-    for change in (each for each in result["nodePoolChanges"] if each["required"] or optional):
+def with_changes(result: Any, objects: list[Object]) -> list[Object]:
+    for change in result["nodePoolChanges"]:
         objects = [
             merged(each, change["patch"])
             if each["kind"] == "NodePool" and each["metadata"]["name"] in change["nodePools"]

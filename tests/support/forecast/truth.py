@@ -6,6 +6,7 @@ from itertools import zip_longest
 from hooks.rotation.checks.may_start.simultaneous_starts import TURN_DELAY
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.policy.due import fallback_after
+from noderotation.forecast.defaults import policy_object
 from noderotation.forecast.model.engine.simulated_node import Assumptions
 from noderotation.forecast.model.plan.plan import Plan
 from tests.support.scenarios.embedded_stage import EmbeddedStage
@@ -53,6 +54,12 @@ def is_close_call(made: Plan, real: datetime, number: int) -> bool:
 
 def window(opens: datetime, minutes: int) -> Object:
     return ALWAYS_OPEN | {"start": f"{opens:%H:%M}", "end": f"{opens + minutes * MINUTE:%H:%M}"}
+
+
+def minimal_for(pool: str, hours: Object, **spec: object) -> Object:
+    """Return a policy for one NodePool, with the default of each setting that ``spec`` leaves out."""
+    required = {"nodePoolSelector": {"matchLabels": {"pool": pool}}, "maintenanceWindows": [hours]}
+    return policy_object(pool, required | spec)
 
 
 def compare(stage: EmbeddedStage, worlds: list[World], assumed: Assumptions) -> Plan:

@@ -21,7 +21,6 @@ from noderotation.simulator.cluster.objects import name_of, namespace_of
 from tests.support.moves.nights import MOVE_FIRST, at, change_policy, on_own_nodes, service
 from tests.support.notify.alerts import night_with_answers
 from tests.support.notify.nights import Night, TwoServers
-from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.scenarios.policies import stamp
 from tests.support.scenarios.stage import Object
 from tests.support.twin.apps import App
@@ -31,7 +30,7 @@ KINDS = (
     "NodePool", "NodeClaim", "Node", "Pod", "Deployment", "ReplicaSet", "StatefulSet",
     "PodDisruptionBudget", "RotationPolicy", "ValidatingWebhookConfiguration",
 )  # fmt: skip
-RECOMMENDED = replace(MOVE_FIRST, protect_last_replica=True, features=RECOMMENDED_SPEC)
+RECOMMENDED = replace(MOVE_FIRST, protect_last_replica=True, features={})
 GOOD = "first"
 BAD = "second"
 
@@ -116,7 +115,7 @@ def pin(time: str) -> Arrival:
 
 
 def with_spec(**spec: object) -> Cluster:
-    return replace(RECOMMENDED, features={**RECOMMENDED_SPEC, **spec})
+    return replace(RECOMMENDED, features=spec)
 
 
 @cache
@@ -144,7 +143,7 @@ def halted(pinned_at: str, *, repairs_by_day: bool = True) -> Shift:
 
     apps = (service("web"), service("db", kind="StatefulSet"), service("api", 2))
     image = at(20 * MINUTE, set_image, image=BAD)
-    like = with_spec(drift={**RECOMMENDED_SPEC["drift"], "repairOutsideWindows": repairs_by_day})
+    like = with_spec(drift={"repairOutsideWindows": repairs_by_day})
     arrivals = (*apps, image, at(2 * HOUR, fail), pin(pinned_at))
     return shift(*arrivals, until="07:30", like=like, scrapes=("02:55", "07:15"))
 
@@ -169,7 +168,7 @@ def held(*, fails: bool) -> Shift:
         )
 
     queries = {"holdWhile": [{"name": "alerts", "query": "ALERTS"}]}
-    like = with_spec(safety=RECOMMENDED_SPEC.get("safety", {}) | queries)
+    like = with_spec(safety=queries)
     image = at(20 * MINUTE, set_image, image=BAD)
     return shift(
         service("web", 2), service("api"), image, like=like, answer=answer, scrapes=("05:25",)

@@ -24,6 +24,7 @@ DRAIN_BLOCKED: Final = "DrainBlocked"
 UNFINISHED: Final = "Unfinished"
 BEYOND_FORECAST: Final = "BeyondForecast"
 DRIFT_IGNORED: Final = "DriftIgnored"
+DRIFT_CONFINED: Final = "DriftConfined"
 NO_NODE_POOL: Final = "NoNodePool"
 NOT_READY: Final = "NodeNotReady"
 OVERDUE: Final = "Overdue"
@@ -60,8 +61,12 @@ EXPLANATIONS: Final = MappingProxyType(
             "Run `noderotation status POOL` to see what the NodePool waits for.",
         ),
         DRIFT_IGNORED: (
-            "the node is Drifted, but its RotationPolicy lacks rotateDrifted: true",
-            "Set rotateDrifted: true in the RotationPolicy.",
+            "the node is Drifted, but its RotationPolicy has rotateDrifted: false",
+            "Remove rotateDrifted: false from the RotationPolicy.",
+        ),
+        DRIFT_CONFINED: (
+            "Karpenter replaces this NodePool's Drifted nodes, and may do so only in the maintenance windows",
+            "Add maintenance windows, or raise the NodePool's disruption budgets.",
         ),
         NO_NODE_POOL: ("the NodeClaim belongs to no NodePool", "Delete the NodeClaim yourself."),
         NOT_READY: ("the Node is not Ready", "Fix the node, or delete its NodeClaim."),

@@ -23,6 +23,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import pods_with_volumes
 from hooks.rotation.move.fixes import can_be_avoided, superseded
 from hooks.rotation.policy.unrotatable import is_at_limit
+from hooks.rotation.successor.nodepool_limits import instance_capacity
 from noderotation.forecast.model.engine.fleet import Fleet
 
 
@@ -45,6 +46,10 @@ def pools_taking_over(fleet: Fleet, obs: Observation, policy: Policy, claim: Cla
     if policy.successor_pools is None or obs.pool.static:
         return []
     node = fleet.node(claim.node_name) or Node(claim.node_name)
+    # The size decides whether the own NodePool is full, and an input may have it only in the NodeClaim.
+    node = replace(
+        node, allocatable=node.allocatable or claim.allocatable or instance_capacity(claim)
+    )
     pods = pods_with_volumes(fleet, claim.node_name)
     choice = choose_pools(replace(obs, now=NEVER), fleet, policy, claim, node, pods)
     return [pool for pool in choice if pool.name != obs.pool.name and not is_at_limit(pool)]

@@ -22,11 +22,8 @@ AGAINST_CONSOLIDATION: Final = (
     "To keep Karpenter's consolidation from restarting such a Pod by day, add the annotations"
     f' {names.DO_NOT_DISRUPT}: "true" and {_ANNOTATION} to its template.'
 )
-DETACH_ADVICE: Final = "With safety.detachPods in a MoveFirst policy, neither has to change."
-_USE_THE_DETACH: Final = (
-    "set safety.detachPods: true in the RotationPolicy, and detachPods.enabled=true in the Helm"
-    " release"
-)
+DETACH_ADVICE: Final = "With the defaults of strategy and safety.detachPods, neither has to change."
+_USE_THE_DETACH: Final = "remove safety.detachPods: false from the RotationPolicy"
 _INSTEAD_OF_A_PDB: Final = (
     "give its PodDisruptionBudget maxUnavailable: 1 and unhealthyPodEvictionPolicy: AlwaysAllow. The"
     f' annotations {names.DO_NOT_DISRUPT}: "true" and {_ANNOTATION} in the Pod template then keep'
@@ -126,7 +123,7 @@ def advice_on_protection(load: NodeLoad, blocking: Iterable[str]) -> str:
     remedies = (
         (load.protected.releasable, f"add the annotation {_ANNOTATION} to the Pod template"),
         (load.protected.detachable, _USE_THE_DETACH),
-        (load.protected.lack_move_first, "set strategy: MoveFirst, which safety.detachPods needs"),
+        (load.protected.lack_move_first, "use the default strategy, MoveFirst"),
         (load.protected.kept_singles, _INSTEAD_OF_A_PDB),
     )
     sentences = []

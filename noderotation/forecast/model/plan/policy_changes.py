@@ -6,14 +6,14 @@ from datetime import timedelta
 from typing import Final, NamedTuple
 
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
-from hooks.rotation.model.policy import Jobs, Policy, Window
+from hooks.rotation.model.policy import DEFAULT_POLICY, Jobs, Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import failure_pause
 from hooks.rotation.policy.windows import format_clock
+from noderotation.forecast.defaults import minimal_policy
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.simulated_node import Assumptions
-from noderotation.forecast.recommended import RECOMMENDED_POLICY
 
 SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
 _QUEUED: Final = SHORT_OF_TIME | {Reason.EXCLUDED, Reason.FROZEN}
@@ -29,8 +29,8 @@ TESTED_CAUSES: Final = _DUE_TOO_LATE | _JOBS | _FAILURES | _STATIC
 _MINUTES_PER_DAY: Final = 24 * 60
 _EVERY_DAY: Final = frozenset(range(7))
 _MAX_PARALLELISM: Final = 10
-DEFAULT_WINDOW: Final = Window("UTC", _EVERY_DAY, 2 * 60, 6 * 60)
-"""The maintenance window that the commands propose for a NodePool that has none."""
+DEFAULT_SHARE: Final = minimal_policy().unavailable_percent
+"""The default of ``surge.maxUnavailable``, in percent."""
 SHORT_PAUSE: Final = timedelta(minutes=2)
 
 
@@ -38,7 +38,7 @@ class PolicyChange(NamedTuple):
     """One change to a RotationPolicy."""
 
     description: str
-    """The change as an instruction, such as "set rotateAhead to true"."""
+    """The change as an instruction, such as "set minRotationChances to 3"."""
     policy: Policy
     codes: frozenset[str] = _QUEUED
     """The causes of a late node that the change may remove."""
@@ -69,7 +69,7 @@ def changes_of(
 
 
 def own_recreate_policy(policy: Policy) -> PolicyChange:
-    """Return the change that gives one static NodePool a copy of ``policy`` with the Recreate strategy."""
+    """Return the change that gives one NodePool a copy of ``policy`` with the Recreate strategy."""
     return PolicyChange(
         "give this NodePool a separate RotationPolicy with `strategy: Recreate`",
         replace(
@@ -77,6 +77,9 @@ def own_recreate_policy(policy: Policy) -> PolicyChange:
             recreate=True,
             move_first=False,
             successor_pools=None,
+            prefers_own_pool=True,
+            # Karpenter alone chooses the new node, so the default will do.
+            required=DEFAULT_POLICY.required,
             parallelism=1,
             parallelism_percent=0,
             unavailable_percent=0,
@@ -89,10 +92,10 @@ def own_recreate_policy(policy: Policy) -> PolicyChange:
 
 
 def lacks_sharing(policy: Policy) -> bool:
-    """Return whether the recommended ``surge.maxUnavailable`` would allow more than the policy does."""
+    """Return whether the default ``surge.maxUnavailable`` would allow more than the policy does."""
     if policy.recreate:
         return False
-    return policy.unavailable_percent < RECOMMENDED_POLICY.unavailable_percent
+    return policy.unavailable_percent < DEFAULT_SHARE
 
 
 def ever_wider_windows(policy: Policy) -> Iterator[tuple[str, tuple[Window, ...]]]:
@@ -112,13 +115,13 @@ def ever_wider_windows(policy: Policy) -> Iterator[tuple[str, tuple[Window, ...]
 def _timing_changes(policy: Policy, pool_size: int) -> Iterator[PolicyChange]:
     if not policy.rotate_ahead:
         ahead = replace(policy, rotate_ahead=True)
-        yield PolicyChange("set rotateAhead to true", ahead, _DUE_TOO_LATE)
+        yield PolicyChange("remove rotateAhead: false", ahead, _DUE_TOO_LATE)
     lanes = policy.for_nodes(pool_size).parallelism
     if not policy.recreate and lanes < _MAX_PARALLELISM:
         more = min(2 * lanes, _MAX_PARALLELISM)
         yield PolicyChange(f"set surge.parallelism to {more}", policy.with_parallelism(more))
     if lanes > 1 and lacks_sharing(policy):
-        percent = RECOMMENDED_POLICY.unavailable_percent
+        percent = DEFAULT_SHARE
         sharing = replace(policy, unavailable_percent=percent)
         yield PolicyChange(f'set surge.maxUnavailable to "{percent}%"', sharing, affects_nodes=True)
     if policy.age_threshold is None:

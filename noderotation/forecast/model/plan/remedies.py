@@ -112,6 +112,7 @@ def linked_groups(states: Sequence[InitialPoolState]) -> list[list[InitialPoolSt
 
 def with_policy(state: InitialPoolState, policy: Policy) -> InitialPoolState:
     """Return the NodePool under a policy that differs from its current one only in timing."""
+    policy = replace(policy, drift_since=state.obs.pool.drift_since)
     return replace(state, governance=replace(state.governance, policy=policy))
 
 

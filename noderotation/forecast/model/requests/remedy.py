@@ -18,6 +18,7 @@ from hooks.rotation.model.policy import Policy, Safety
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulation import InitialPoolState
 from noderotation.forecast.model.plan.policy_changes import (
+    DEFAULT_SHARE,
     SHORT_PAUSE,
     ever_wider_windows,
     lacks_sharing,
@@ -25,12 +26,10 @@ from noderotation.forecast.model.plan.policy_changes import (
 from noderotation.forecast.model.plan.remedies import with_policy
 from noderotation.forecast.model.requests.blockers import without_blockers
 from noderotation.forecast.model.requests.outcomes import QUEUE_CAUSES, Outcome
-from noderotation.forecast.recommended import RECOMMENDED_POLICY
 from noderotation.forecast.wording import all_named
 
 _MAX_SIMULATED_NODES: Final = 10_000
 """After so many nodes in all trials together, the remaining changes stay at full strength."""
-_SHARE: Final = RECOMMENDED_POLICY.unavailable_percent
 
 
 class Change(NamedTuple):
@@ -78,7 +77,7 @@ class _Variants:
         policies = list(self._fleet.policies)
         for index, policy in enumerate(policies):
             if isinstance(policy, Policy) and policy.name in names:
-                policies[index] = replace(policy, unavailable_percent=_SHARE)
+                policies[index] = replace(policy, unavailable_percent=DEFAULT_SHARE)
         return replace(self._fleet, policies=tuple(policies))
 
 
@@ -184,7 +183,11 @@ def _policy_ladders(policy: Policy, now: datetime, by: datetime) -> Iterator[lis
         if not policy.recreate
     ]
     if lacks_sharing(policy):
-        yield [change(f'set surge.maxUnavailable to "{_SHARE}%"', unavailable_percent=_SHARE)]
+        yield [
+            change(
+                f'set surge.maxUnavailable to "{DEFAULT_SHARE}%"', unavailable_percent=DEFAULT_SHARE
+            )
+        ]
     kept = tuple(each for each in policy.exclusions if each.end <= now or by <= each.start)
     if kept != policy.exclusions:
         yield [change("remove the exclusions that begin before the deadline", exclusions=kept)]

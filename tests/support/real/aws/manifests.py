@@ -1,13 +1,11 @@
 """The objects of an EKS cluster: the guide's example, its policy, and the usual DaemonSets."""
 
-from copy import deepcopy
 from datetime import datetime
 
 import yaml
 
 from tests.support.real.e2e.api import Object
 from tests.support.real.shipped.shell import blocks
-from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.scenarios.recommended import recommended_policy
 
 GUIDE = "docs/guides/production.md"
@@ -29,11 +27,11 @@ def guide_example(kind: str) -> Object:
 def quick_recommended_policy(pool: str, now: datetime) -> Object:
     """Return the recommended policy with an open window, and with soaks and pauses of seconds."""
     policy = recommended_policy(pool, now)
-    spec = deepcopy(RECOMMENDED_SPEC)
+    spec: Object = {}
     spec["nodePoolSelector"] = policy["spec"]["nodePoolSelector"]
     spec["maintenanceWindows"] = policy["spec"]["maintenanceWindows"]
     spec["maxAge"] = "720h"
-    spec["drift"]["soak"] = "10s"
+    spec["drift"] = {"soak": "10s"}
     spec.setdefault("safety", {})["canarySoak"] = "5s"
     spec.setdefault("surge", {})["cooldownAfter"] = "0s"
     return policy | {"spec": spec}

@@ -6,7 +6,6 @@ from typing import Any
 from unittest.mock import ANY
 
 import pytest
-import yaml
 from click.testing import CliRunner, Result
 
 from noderotation.commands.check import command
@@ -37,7 +36,7 @@ so that a rotation that starts late in the window can finish.
 The budgets' schedules are in UTC, and need no change for daylight saving time.
   Replace the NodePool's spec.disruption.budgets with the list below, which already includes the \
 NodePool's existing budgets.
-  To let noderotation keep these budgets instead, set manageBudgets: true in the policy.
+  To let noderotation keep these budgets instead, remove manageBudgets: false from the policy.
   spec:
     disruption:
       budgets:
@@ -76,6 +75,10 @@ metadata: {name: NAME}
 spec:
   nodePoolSelector: SELECTOR
   maintenanceWindows: [{timezone: Asia/Tokyo, days: [Wed, Sat], start: 02:00, end: 06:00}]
+  strategy: Surge
+  rotateDrifted: false
+  manageBudgets: false
+  rotateAhead: false
 """
 POOL = """
 apiVersion: karpenter.sh/v1
@@ -96,8 +99,8 @@ spec: {expireAfter: LIFE, terminationGracePeriod: 1h}
 """
 
 
-def policy(name: str = "api", selector: str = "{}") -> str:
-    return POLICY.replace("NAME", name).replace("SELECTOR", selector)
+def policy(name: str = "api", selector: str = "{}", age: str = "auto") -> str:
+    return POLICY.replace("NAME", name).replace("SELECTOR", selector) + f"  ageThreshold: {age}\n"
 
 
 def pool(name: str = "api") -> str:
@@ -169,19 +172,15 @@ def test_auto_has_the_figures_of_its_formula() -> None:
     assert judged(policy(), pool())[1]["pools"] == [WORKED | life]
 
 
-def test_the_folder_of_examples_has_a_reserve_and_a_drift_deadline() -> None:
+def test_the_folder_of_examples_has_a_reserve() -> None:
     result = run("-f", str(EXAMPLES))
     assert result.exit_code == 0
     assert (
         f"{SUFFICIENT}\n"
-        "  A node is rotated in the last window before maxAge (14d6h).\n"
-        "  A node that is blocked has at least 12 more windows before it expires at age 42d6h.\n"
+        "  A node is due at age 23d, and it expires at age 30d.\n"
         f"{CAPACITY.replace('4d apart', '3d apart')}\n"
-        "  Nodes live 14d on average.\n"
     ) in result.stdout
     assert "Found 0 fatal findings, 0 warnings," in result.stdout
-    spec = yaml.safe_load((EXAMPLES / "policy.yaml").read_text(encoding="utf-8"))["spec"]
-    assert spec["drift"] == {"soak": "20h", "deadline": "120h", "repairOutsideWindows": True}
     folder = EXAMPLES / "saturday-only"
     assert f"note: The subfolder {folder} was not read. Add -R to read it.\n" in result.stdout
 
@@ -190,12 +189,11 @@ def test_the_fatal_example() -> None:
     result = run("-f", str(EXAMPLES / "saturday-only"))
     assert result.exit_code == 1
     assert result.stdout == (
-        'NodePool "api" uses RotationPolicy "api", with the strategy Surge.\n'
+        'NodePool "api" uses RotationPolicy "api", with the strategy MoveFirst.\n'
         "  The maintenance windows are not sufficient. See the fatal finding below.\n"
         f"  At the usual speed, 10 rotations can start in each window. "
         f"Windows open at most 7d apart. {LONGEST}\n"
         f"  FATAL   ANonPositive: {FATAL}\n"
-        f"{ADVICE.format(weekly='4h47m', days='fri')}"
         "Found 1 fatal finding, 0 warnings. NodePools with a fatal finding are not rotated.\n"
     )
     result = run("-f", str(EXAMPLES / "saturday-only"), "--output", "json")
@@ -211,9 +209,17 @@ def test_the_fatal_example() -> None:
                 "message": FATAL,
             }
         ],
-        "pools": [WORKED | {"periodSeconds": 604800, "ageThresholdSeconds": -4620, "chances": 1}],
+        "pools": [
+            WORKED
+            | {
+                "strategy": "MoveFirst",
+                "periodSeconds": 604800,
+                "ageThresholdSeconds": -4620,
+                "chances": 1,
+            }
+        ],
         "notes": [],
-        "consolidationBudgets": [ANY],
+        "consolidationBudgets": [],
     }
 
 
@@ -272,10 +278,10 @@ def test_bad_policies_name_the_field(old: str, new: str, field: str) -> None:
         ("days: [Wed, Sat]", "days: []", "NoWindows"),
         ("spec:", "spec:\n  minRotationChances: 0", "KBelowOne"),
         ("spec:", "spec:\n  minRotationChances: -1", "KBelowOne"),
-        ("spec:", "spec:\n  ageThreshold: 0s", "OverrideNonPositive"),
-        ("spec:", "spec:\n  ageThreshold: -1h", "OverrideNonPositive"),
+        ("auto", "0s", "OverrideNonPositive"),
+        ("auto", "-1h", "OverrideNonPositive"),
         ("spec:", "spec:\n  minRotationChances: two", "PolicyInvalid"),
-        ("spec:", "spec:\n  ageThreshold: 10d", "PolicyInvalid"),
+        ("auto", "10d", "PolicyInvalid"),
         ("spec:", "spec:\n  surge: {readyTimeout: 0s}", "PolicyInvalid"),
     ],
 )
@@ -377,7 +383,7 @@ def test_a_policy_that_starts_nothing_says_so(field: str, note: str) -> None:
 def test_an_age_below_the_period_is_told_with_or_without_a_nodepool(
     selector: str, pools: list[str], age: str, times: int
 ) -> None:
-    weekly = policy(selector=selector).replace("Wed, ", "") + f"  ageThreshold: {age}\n"
+    weekly = policy(selector=selector, age=age).replace("Wed, ", "")
     _, found = judged(weekly, *pools)
     messages = [row["message"] for row in found["findings"] if row["code"] == "AVeryAggressive"]
     assert len(messages) == times
@@ -422,7 +428,7 @@ def test_a_nodepool_whose_nodes_never_expire() -> None:
         CAPACITY,
         "No problems found.",
     ]
-    explicit = policy().replace("spec:", "spec:\n  ageThreshold: 240h")
+    explicit = policy(age="240h")
     assert told(explicit, pool().replace("336h", "Never"))[2:4] == [
         "  A node can be rotated from the age of 10d.",
         CAPACITY,
@@ -521,7 +527,7 @@ def test_an_unreachable_cluster(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("code", "texts"),
     [
-        ("OverrideGBelowK", [policy() + "  ageThreshold: 192h", pool()]),
+        ("OverrideGBelowK", [policy(age="192h"), pool()]),
         ("ShortLead", [policy(), pool(), claim("short", "48h")]),
         (
             "ThroughputBelowArrival",
@@ -550,7 +556,7 @@ def test_windows_are_not_called_sufficient_while_nodes_are_at_risk(
 
 
 def test_an_age_threshold_that_leaves_no_window_promises_none() -> None:
-    assert told(policy() + "  ageThreshold: 312h", pool())[1:3] == [
+    assert told(policy(age="312h"), pool())[1:3] == [
         "  The maintenance windows are not sufficient. See the fatal finding below.",
         "  A node can be rotated from the age of 13d and expires at the age of 14d.",
     ]

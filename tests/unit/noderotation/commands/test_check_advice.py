@@ -20,7 +20,7 @@ from tests.support.forecast.dumps import dump, policy, pool, run
         ({"prePull": {}}, "No problems found."),
         ({"jobs": True}, "but is true. For example, write `jobs: {}`."),
         ({"jobs": False}, "but is false. Write `jobs: {enabled: false}`."),
-        ({"safety": False}, "but is false. Write `safety: {workloadChecks: Warn}`."),
+        ({"safety": False}, "but is false. Remove the field."),
         ({"jobs": {"closeBefore": 0}}, "but is 0. Write 0s."),
         ({"jobs": {"closeBefore": "2d"}}, "Write 48h."),
         ({"prePull": False}, "but is false. Remove the field."),

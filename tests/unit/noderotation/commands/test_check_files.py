@@ -43,7 +43,7 @@ def codes(*texts: str) -> list[str]:
 
 def test_what_the_api_server_fills_in_counts() -> None:
     weekly = POLICY.replace("[Mon, Wed, Fri]", "[Sat]").replace(
-        "spec:", "spec:\n  minRotationChances: 5"
+        "spec:", "spec:\n  ageThreshold: auto\n  minRotationChances: 5"
     )
     found = checked(weekly, POOL.replace("expireAfter: 336h, ", ""))
     assert [row["code"] for row in found["findings"]] == ["ANonPositive"]
@@ -205,7 +205,7 @@ def test_folders(tmp_path: Path) -> None:
     (tmp_path / "pools" / "shop.yaml").write_text(POOL, encoding="utf-8")
     assert "NodePool shop" not in run("-f", str(tmp_path)).stdout
     assert run("-R", "-f", str(tmp_path)).stdout.startswith(
-        'NodePool "shop" uses RotationPolicy "all", with the strategy Surge.\n'
+        'NodePool "shop" uses RotationPolicy "all", with the strategy MoveFirst.\n'
     )
 
 
@@ -253,7 +253,8 @@ def test_a_folder_of_folders_says_how_to_enter_them(tmp_path: Path) -> None:
     ],
 )
 def test_a_slip_deep_in_the_template_is_named(more: str, code: str, words: str) -> None:
-    (row,) = checked(POLICY, POOL.replace("1h}", f"1h, {more}}}"))["findings"]
+    same_zone = POLICY + "  strategy: Surge\n"
+    (row,) = checked(same_zone, POOL.replace("1h}", f"1h, {more}}}"))["findings"]
     assert row["code"] == code
     assert words in row["message"]
 

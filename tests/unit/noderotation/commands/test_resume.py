@@ -112,11 +112,8 @@ def test_a_dry_run_reports_the_same_annotations_and_changes_nothing(
     assert json.loads(run("resume", "api", "--output", "json").stdout) == dry | {"dryRun": False}
 
 
-@pytest.mark.parametrize("safety", [{"failureThreshold": 2}, {"workloadChecks": "Warn"}])
-def test_a_nodepool_that_is_not_halted_is_left_unchanged(
-    server: StandIn, run: Run, safety: dict[str, object]
-) -> None:
-    server.put(POLICIES, policy(**safety))
+def test_a_nodepool_that_is_not_halted_is_left_unchanged(server: StandIn, run: Run) -> None:
+    server.put(POLICIES, policy(failureThreshold=2))
     annotations_of(server, POOL).update(FAILED | WATCHED | PENDING | PROBING)
     done = run("resume", "api")
     assert (done.exit_code, server.writes()) == (0, [])

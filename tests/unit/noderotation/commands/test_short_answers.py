@@ -21,7 +21,6 @@ POOLS = [f"team-{number}" for number in range(8)]
 @pytest.fixture
 def cluster(empty: Installed, monkeypatch: pytest.MonkeyPatch) -> Installed:
     monkeypatch.setenv("COLUMNS", "80")
-    empty.may_patch_nodepools = True
     for name in POOLS:
         machine = node(f"{name}-a", "500h", of=name, life="720h", grace=None)
         put(empty.server, ordinary(name), machine, pod(name, f"{name}-a"))
@@ -34,14 +33,14 @@ def test_apply_says_on_one_screen_what_it_creates_and_that_it_works(
     done = run(*APPLY, "--yes")
     assert (done.exit_code, cluster.written()) == (0, ["suggested"])
     words = {word.strip(".,:") for word in on_one_screen(done.output).split()}
-    assert {"suggested", "02:00-06:00", "Europe/Berlin", "720h", "passed", "--add-reserve"} <= words
+    assert {"suggested", "02:00-06:00", "Europe/Berlin", "passed"} <= words
 
 
 def test_apply_shows_the_old_and_the_new_value_of_each_change(cluster: Installed, run: Run) -> None:
-    run(*APPLY, "--yes")
-    done = run(*APPLY, "--yes", "--add-reserve")
-    assert cluster.written() == ["suggested", *POOLS]
-    assert "expireAfter: 720h -> 1392h" in " ".join(done.stdout.split())
+    run(*APPLY, "--yes", "--max-age=500h")
+    done = run(*APPLY, "--yes", "--max-age=540h")
+    assert cluster.written() == ["suggested", "suggested"]
+    assert "maxAge: 500h -> 540h" in " ".join(done.stdout.split())
 
 
 @pytest.mark.usefixtures("cluster")
@@ -61,25 +60,17 @@ def test_doctor_begins_with_a_failure_and_names_it_once(cluster: Installed, run:
     assert "Result: failed" in done.stdout
 
 
-def test_the_command_of_the_readme_fits_one_screen(cluster: Installed, run: Run) -> None:
-    done = run(*APPLY, "--yes", "--add-reserve")
-    assert cluster.written() == ["suggested", *POOLS]
-    # The recommended set-up has the graceful drain, which this cluster lacks. The context is on stderr.
-    on_one_screen(re.sub(r"The graceful drain .*\n.*\n", "", done.stdout))
-
-
 def test_several_policies_fit_one_screen(
     empty: Installed, run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
-    empty.may_patch_nodepools = True
-    for name, life in zip(POOLS, ("720h", "336h", "480h"), strict=False):
-        machine = node(f"{name}-a", "100h", of=name, life=life)
+    for name, life in zip(POOLS, ("720h", "60h", "480h"), strict=False):
+        machine = node(f"{name}-a", "50h", of=name, life=life)
         put(empty.server, pool(name, life=life), machine, pod(name, f"{name}-a"))
-    said = on_one_screen(run(*APPLY, "--yes").stdout)
+    said = on_one_screen(run(*APPLY, "--yes", f"--recreate={POOLS[2]}").stdout)
     policies = empty.stored(POLICIES)
     assert len(policies) == 3
-    assert all(name in said for name in (*policies, "336h", "480h", POLICY_LABEL))
+    assert all(name in said for name in (*policies, "minRotationChances", "Recreate", POLICY_LABEL))
 
 
 def test_doctor_merges_only_the_same_refusals(capsys: pytest.CaptureFixture[str]) -> None:

@@ -1,4 +1,4 @@
-"""``noderotation suggest --apply`` against the embedded API server, if the hook server keeps no budgets."""
+"""``noderotation suggest --apply`` against the embedded API server."""
 
 import json
 import re
@@ -11,17 +11,16 @@ import pytest
 
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import Unavailable
-from hooks.rotation.disruption.budgets import DRIFT_BUDGET
-from tests.support.api.standin import HANG_UP, Reply, Seen, StandIn
+from tests.support.api.standin import HANG_UP, Reply, StandIn
 from tests.support.api.things import POOLS
 from tests.support.commands.applying import (
     APPLY,
     BY_HELM,
     DENIED,
     OWN,
-    PAUSE,
     cluster,
     empty,
+    full,
     ordinary,
     refuse,
     undo,
@@ -36,27 +35,22 @@ from tests.support.commands.doctor_paths import (
 )
 from tests.support.commands.installed import Installed, put, written_name
 from tests.support.commands.running import Run
-from tests.support.forecast.dumps import Object, policy, pool
+from tests.support.forecast.dumps import Object, minimal, policy, pool
 from tests.support.forecast.random_fleets import a_fleet
 from tests.support.forecast.suggestions import a_pool, limited, nodes
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.sizes import sized
 
 __all__ = ["cluster", "empty"]
 pytestmark = pytest.mark.long
-
-BLOCKED = "Karpenter's drift is blocked in NodePool api."
 
 
 def answer(
     monkeypatch: pytest.MonkeyPatch, typed: str, meanwhile: Callable[[], object] = str
 ) -> None:
     def confirm(question: str, **_: object) -> bool:
-        if question.startswith("Lengthen"):
-            return False
         assert re.fullmatch(
-            r"Apply 2 changes using context \S+ \(http://127.0.0.1:\d+\)\?", question
+            r"Apply (1 change|2 changes) using context \S+ \(http://127.0.0.1:\d+\)\?", question
         )
         meanwhile()
         return typed == "y"
@@ -65,20 +59,43 @@ def answer(
     monkeypatch.setattr("click.confirm", confirm)
 
 
-def test_it_shows_and_applies_only_the_required_steps(cluster: Installed, run: Run) -> None:
+def test_it_shows_and_writes_only_the_minimal_policy(cluster: Installed, run: Run) -> None:
     done = run(*APPLY, "--yes", "--all")
-    assert done.exit_code == 0, done.output
-    assert cluster.written() == ["api", "suggested"]
-    assert cluster.budgets() == [OWN, DRIFT_BUDGET, PAUSE]
+    assert (done.exit_code, cluster.written()) == (0, ["suggested"]), done.output
+    assert (cluster.budgets_of_user(), list(cluster.managed())) == ([OWN], ["drift"])
     assert cluster.stored(POOLS)["api"]["spec"]["template"] == ordinary()["spec"]["template"]
     spec = cluster.stored(POLICIES)["suggested"]["spec"]
-    assert merged(spec, RECOMMENDED_SPEC) == spec | {"manageBudgets": True}
-    assert "manageBudgets" not in spec
-    assert "manageBudgets.enabled=true" in done.stdout
-    assert '      - {nodes: "20%"}\n+     - {nodes: "0", reasons: [Drifted]}\n' in done.stdout
-    assert "+   strategy: MoveFirst" in done.stdout
+    assert merged(spec, minimal("02:00-06:00", "Europe/Berlin")["spec"]) == spec
+    assert {"strategy", "maxAge"}.isdisjoint(spec)
+    assert "+   nodePoolSelector: {}" in done.stdout
     assert "Result: passed" in done.stdout
-    assert "Optional: Lengthen expireAfter" in done.stdout
+
+
+def zones(installed: Installed) -> dict[str, str]:
+    stored = installed.stored(POLICIES)
+    return {name: p["spec"]["maintenanceWindows"][0]["timezone"] for name, p in stored.items()}
+
+
+def test_it_asks_for_the_zone_of_a_new_policy_until_that_is_valid(
+    cluster: Installed, run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    own = minimal(zone="America/Lima", nodePoolSelector={"matchLabels": {"own": "yes"}})
+    put(cluster.server, own, ordinary("web", labels={"own": "yes"}))
+    typed = iter(["Tokyo", " Asia/Tokyo "])
+    answer(monkeypatch, "y")
+    monkeypatch.setattr("click.prompt", lambda _: next(typed))
+    done = run("suggest", "--apply")
+    assert zones(cluster) == {"nightly": "America/Lima", "suggested": "Asia/Tokyo"}, done.output
+    assert "Write Asia/Tokyo" in done.stderr
+
+
+@pytest.mark.parametrize("flags", [[], ["--start=22:00", "--end=04:00"]])
+def test_a_script_must_name_the_zone_of_a_new_policy(
+    cluster: Installed, run: Run, flags: list[str]
+) -> None:
+    done = run("suggest", "--apply", "--yes", *flags)
+    assert (done.exit_code, cluster.written()) == (2, [])
+    assert "Add --timezone" in done.stderr
 
 
 def test_no_command_has_a_warning_afterwards(cluster: Installed, run: Run) -> None:
@@ -92,7 +109,7 @@ def test_no_command_has_a_warning_afterwards(cluster: Installed, run: Run) -> No
 def test_a_nodepool_without_nodes_leaves_nothing_to_do(cluster: Installed, run: Run) -> None:
     put(cluster.server, ordinary("gpu"))
     done = run(*APPLY, "--yes", "--all")
-    assert (done.exit_code, cluster.written()) == (0, ["api", "gpu", "suggested"])
+    assert (done.exit_code, cluster.written()) == (0, ["suggested"])
     assert "They skip those without a node: gpu." in done.stdout
     assert run("doctor", "gpu").exit_code == 3
 
@@ -101,7 +118,7 @@ def test_a_nodepool_without_nodes_leaves_nothing_to_do(cluster: Installed, run: 
 def test_a_second_run_writes_nothing(cluster: Installed, run: Run, again: tuple[str, ...]) -> None:
     run(*APPLY, "--yes")
     done = run(*again, "--yes")
-    assert (done.exit_code, cluster.written()) == (0, ["api", "suggested"])
+    assert (done.exit_code, cluster.written()) == (0, ["suggested"])
     assert "nothing to change" in done.stdout
 
 
@@ -111,11 +128,6 @@ def test_other_hours_update_the_policy(cluster: Installed, run: Run) -> None:
     (only,) = cluster.stored(POLICIES).values()
     assert [each["start"] for each in only["spec"]["maintenanceWindows"]] == ["20:00"]
     assert re.search(r'^- .*"02:00".*\n\+ .*"20:00"', done.stdout, re.MULTILINE)
-    assert cluster.budgets() == [
-        OWN,
-        DRIFT_BUDGET,
-        PAUSE | {"schedule": "0 18 * * *", "duration": "5h20m"},
-    ]
 
 
 @pytest.mark.parametrize(
@@ -146,17 +158,23 @@ def test_no_means_no(cluster: Installed, run: Run, monkeypatch: pytest.MonkeyPat
 def test_the_writes_of_controllers_do_not_stop_it(
     cluster: Installed, run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    updates = [ordinary(annotations={"n": n}) | {"status": {"nodes": int(n)}} for n in "321"]
+    put(cluster.server, full())
+    updates = [{"metadata": {"annotations": {"n": n}}} for n in "21"]
 
-    def race(seen: Seen) -> None:
-        if written_name(seen) == "api" and updates:
-            put(cluster.server, updates.pop())
+    def update() -> None:
+        put(cluster.server, merged(cluster.stored(POOLS)["api"], updates.pop()))
 
-    answer(monkeypatch, "y", lambda: put(cluster.server, updates.pop()))
-    cluster.server.rules.append(race)
+    answer(monkeypatch, "y", update)
+    cluster.server.rules.append(
+        lambda s: update() if written_name(s) == "api" and updates else None
+    )
     assert run(*APPLY).exit_code == 0
-    assert cluster.budgets() == [OWN, DRIFT_BUDGET, PAUSE]
-    assert cluster.stored(POOLS)["api"]["metadata"]["annotations"] == {"n": "3"}
+    stored = cluster.stored(POOLS)["api"]
+    assert (stored["spec"]["limits"], stored["metadata"]["annotations"]["n"]) == (
+        {"cpu": "12"},
+        "2",
+    )
+    assert (cluster.budgets_of_user(), list(cluster.managed())) == ([OWN], ["drift"])
 
 
 @pytest.mark.parametrize(
@@ -172,13 +190,24 @@ def test_an_edit_during_the_question_stops_it(
     assert f"{edited['metadata']['name']} was changed after" in done.stderr
 
 
-def test_budgets_that_change_just_before_the_write_are_kept(cluster: Installed, run: Run) -> None:
-    edited = merged(ordinary(), {"spec": {"disruption": {"budgets": [{"nodes": "1"}]}}})
+def test_limits_that_change_just_before_the_write_are_kept(cluster: Installed, run: Run) -> None:
     server = cluster.server
-    server.rules.append(lambda seen: put(server, edited) if written_name(seen) else None)
+    put(server, full())
+    edited = merged(full(), {"spec": {"limits": {"cpu": "4"}}})
+    server.rules.append(lambda seen: put(server, edited) if written_name(seen) == "api" else None)
     done = run(*APPLY, "--yes")
-    assert (done.exit_code, cluster.budgets()) == (1, [{"nodes": "1"}])
-    assert "Nothing was changed." in done.stderr
+    assert (done.exit_code, cluster.stored(POOLS)["api"]["spec"]["limits"]) == (1, {"cpu": "4"})
+    assert "Not applied: NodePool api." in done.stderr
+
+
+def test_the_limits_wait_for_the_drift_block(cluster: Installed, run: Run) -> None:
+    put(cluster.server, full())
+    cluster.keeps_budgets = False
+    stopped = run(*APPLY, "--yes")
+    assert (stopped.exit_code, cluster.written()) == (1, ["suggested"])
+    assert "NodePool api is not protected" in stopped.stderr
+    cluster.keeps_budgets = True
+    assert (run(*APPLY, "--yes").exit_code, cluster.written()) == (0, ["suggested", "api"])
 
 
 @pytest.mark.parametrize(
@@ -230,13 +259,16 @@ def test_a_refused_dry_run_of_the_last_write_prevents_the_first(
 def test_a_failed_write_says_what_was_applied_and_how_to_undo_it(
     cluster: Installed, run: Run, reply: Reply, text: str
 ) -> None:
+    put(cluster.server, ordinary("web"))
     before = cluster.settings()
     refuse(cluster.server, "suggested", reply)
-    done = run(*APPLY, "--yes")
+    done = run(*APPLY, "--yes", "--recreate=api")
     assert done.exit_code == 1
-    for part in ("Applied: NodePool api.", f"{text}: RotationPolicy suggested.", BLOCKED):
+    for part in (
+        "Applied: NodePool api, RotationPolicy suggested-recreate.",
+        f"{text}: RotationPolicy suggested.",
+    ):
         assert part in done.stderr
-    assert BLOCKED in run(*APPLY, "--yes").stderr
     undo(cluster, done)
     assert cluster.settings() == before
 
@@ -259,8 +291,9 @@ def test_a_lost_answer_repeats_no_write(
     def lose() -> None:
         raise Unavailable("the request timed out")
 
+    put(cluster.server, full())
     after_each_write(monkeypatch, lose)
-    assert (run(*APPLY, "--yes").exit_code, cluster.written()) == (0, ["api", "suggested"])
+    assert (run(*APPLY, "--yes").exit_code, cluster.written()) == (0, ["suggested", "api"])
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
@@ -276,12 +309,11 @@ def test_an_interruption_reports_the_write_in_flight(
 
     after_each_write(monkeypatch, interrupt)
     done = run(*APPLY, "--yes")
-    assert (done.exit_code, cluster.written()) == (130, ["api"])
-    assert "possibly applied: NodePool api." in done.stderr
-    assert BLOCKED in done.stderr
+    assert (done.exit_code, cluster.written()) == (130, ["suggested"])
+    assert "possibly applied: RotationPolicy suggested." in done.stderr
 
 
-@pytest.mark.parametrize("existing", [[], [policy()]])
+@pytest.mark.parametrize("existing", [[], [minimal()]])
 def test_a_policy_that_does_not_become_ready(
     cluster: Installed, run: Run, existing: list[Object]
 ) -> None:
@@ -292,7 +324,6 @@ def test_a_policy_that_does_not_become_ready(
     done = run(*APPLY, "--yes")
     assert done.exit_code == 1
     assert "no status for its current spec" in done.stderr
-    assert BLOCKED in done.stderr
     undo(cluster, done)
     assert cluster.settings() == before
 
@@ -330,34 +361,29 @@ def test_a_failed_check_of_doctor_fails_the_command(cluster: Installed, run: Run
 def test_a_managed_nodepool_gets_its_policy_and_a_change_for_git(
     cluster: Installed, run: Run, tool: str, metadata: Object
 ) -> None:
-    put(cluster.server, ordinary("web", **metadata))
+    put(cluster.server, full(**metadata))
     for _ in range(2):
         done = run(*APPLY, "--yes")
-        assert (done.exit_code, cluster.written()) == (3, ["api", "suggested"])
-        assert f"{tool} manages NodePool web, so make this change in Git:\n  spec:" in done.stdout
-        assert "Karpenter also replaces drifted nodes at any hour" in done.stdout
-        assert "optional steps" not in done.stdout
-    assert "optional changes" not in run(*APPLY, "--yes", "--all").stdout
-    cluster.budgets("web").extend([DRIFT_BUDGET, PAUSE])
-    done = run(*APPLY, "--yes", "--all")
-    assert (done.exit_code, cluster.written()) == (0, ["api", "suggested"])
-    assert "For NodePool web, make the optional changes in Git" in done.stdout
+        assert (done.exit_code, cluster.written()) == (3, ["suggested"])
+        assert f"{tool} manages NodePool api, so make this change in Git:\n  spec:" in done.stdout
 
 
 def test_a_common_label_alone_is_no_sign_of_argo_cd(cluster: Installed, run: Run) -> None:
     labels = {"app.kubernetes.io/instance": "pools"}
-    put(cluster.server, ordinary(labels=labels, managedFields=[{"manager": "kubectl-create"}]))
-    assert (run(*APPLY, "--yes").exit_code, cluster.written()) == (0, ["api", "suggested"])
+    put(cluster.server, full(labels=labels, managedFields=[{"manager": "kubectl-create"}]))
+    assert (run(*APPLY, "--yes").exit_code, cluster.written()) == (0, ["suggested", "api"])
 
 
-@pytest.mark.parametrize("managed", [policy(), pool("system", replicas=2)])
+@pytest.mark.parametrize(
+    ("managed", "flag"), [(minimal(), "--max-age=400h"), (pool("system"), "--recreate=system")]
+)
 def test_nothing_is_written_before_a_policy_or_a_label_from_git(
-    cluster: Installed, run: Run, managed: Object
+    cluster: Installed, run: Run, managed: Object, flag: str
 ) -> None:
     put(cluster.server, merged(managed, {"metadata": BY_HELM}))
-    done = run(*APPLY, "--yes")
+    done = run(*APPLY, "--yes", flag)
     assert (done.exit_code, cluster.written()) == (3, [])
-    assert "Nothing was changed, because it is not safe to write NodePool api" in done.stdout
+    assert f"Left for you to change in Git: {managed['kind']}" in done.stdout
 
 
 @pytest.mark.parametrize("failing", ["full", "suggested-recreate", "suggested"])
@@ -365,17 +391,16 @@ def test_a_half_done_run_is_completed_to_the_same_result(
     cluster: Installed, run: Run, failing: str
 ) -> None:
     put(cluster.server, limited("full", 2, 0), *nodes(2, "300h", "full"))
-    policies = json.loads(run(*APPLY[:2], "-o", "json").stdout)["policies"]
+    policies = json.loads(run(*APPLY[:2], "--recreate=full", "-o", "json").stdout)["policies"]
     refuse(cluster.server, failing)
-    assert run(*APPLY, "--yes").exit_code == 1
+    assert run(*APPLY, "--yes", "--recreate=full").exit_code == 1
     cluster.server.rules.pop()
-    run(*APPLY, "--yes")
+    run(*APPLY, "--yes", "--recreate=full")
     written = cluster.written()
     written.remove(failing)
-    assert written == ["api", "full", "suggested-recreate", "suggested"]
+    assert written == ["full", "suggested-recreate", "suggested"]
     for each in policies:
         stored = cluster.stored(POLICIES)[each["metadata"]["name"]]
-        assert each["spec"].pop("manageBudgets")
         assert merged(stored, each) == stored
         assert stored["spec"]["nodePoolSelector"] == each["spec"]["nodePoolSelector"]
 
@@ -389,7 +414,7 @@ def test_a_second_run_writes_nothing_in_random_fleets(
     if seed % 2:
         world = [each for n in range(chance.randint(2, 4)) for each in a_pool(f"p{n}", chance)]
     put(empty.server, *world)
-    words = ("suggest", "--apply", "--yes", *flags.split())
+    words = ("suggest", "--apply", "--yes", "--timezone=UTC", *flags.split())
     if seed % 3 == 0:
         allowed = chance.randint(1, 4)
         rules = empty.server.rules

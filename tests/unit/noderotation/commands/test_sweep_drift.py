@@ -16,6 +16,7 @@ from tests.support.commands.installed import put
 from tests.support.commands.running import Run
 from tests.support.forecast.drift import drifted
 from tests.support.forecast.dumps import NOW, Object, node, ours, pool
+from tests.support.forecast.dumps import run as on_dump
 from tests.support.forecast.random_fleets import follow
 from tests.support.hook_calls.mergepatch import merged
 from tests.support.repository.manifest_files import the
@@ -48,10 +49,12 @@ def budgets_in(server: StandIn, name: str = "api") -> Any:
         ("--start 02:07 --end 05:00 --provisioning 40m", True),
     ],
 )
-def test_it_removes_exactly_what_suggest_has_added(
+def test_it_removes_exactly_what_check_has_advised(
     server: StandIn, run: Run, *, flags: str, has_crds: bool
 ) -> None:
-    put(server, *follow([with_budgets(*USERS)], flags)[0])
+    nodepool, rules = follow([with_budgets(*USERS)], flags)[0]
+    (gap,) = json.loads(on_dump("check -o json", nodepool, rules).stdout)["unprotected"]
+    put(server, with_budgets(*USERS, *gap["budgets"]), rules)
     assert len(budgets_in(server)) == len(USERS) + 2
     if not has_crds:
         server.stop_serving("/apis/noderotation.io", "/apis/metacontroller")

@@ -19,6 +19,7 @@ from tests.support.forecast.dumps import (
     at,
     budget,
     deployment,
+    minimal,
     node,
     ours,
     planned,
@@ -27,11 +28,10 @@ from tests.support.forecast.dumps import (
     pool,
     run,
 )
-from tests.support.forecast.random_fleets import HOLD, follow, named, specs
+from tests.support.forecast.random_fleets import follow, named, specs
 from tests.support.forecast.safety import job_pod
 from tests.support.forecast.suggestions import drifted, limited, nodes, suggested
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.recommended import RECOMMENDED_SPEC
 
 
 def auto_mode(name: str) -> Object:
@@ -39,34 +39,10 @@ def auto_mode(name: str) -> Object:
     return with_template(made, terminationGracePeriod=None)
 
 
-def test_drift_is_blocked_first_and_a_template_change_comes_last() -> None:
+def test_drift_is_blocked_before_a_limit_is_raised_and_the_template_stays() -> None:
     world = with_template(limited("api", 2, -4), terminationGracePeriod=None), *nodes(2, "300h")
-    steps = suggested(*world, flags="--recreate api")["steps"]
-    assert [(each["action"], each["required"]) for each in steps] == [
-        ("install", True),
-        ("applyPolicies", True),
-        ("changeNodePools", True),
-        ("changeNodePools", False),
-        ("changeNodePools", False),
-    ]
-    _, apply, limits, grace, reserve = steps
+    _, apply, limits = suggested(*world, flags="--recreate api")["steps"]
     assert ("not protected" in apply["message"], "limits" in limits["commands"][0]) == (True, True)
-    assert "terminationGracePeriod" in grace["commands"][0]
-    assert "expireAfter" in reserve["commands"][0]
-    assert all("This drifts all nodes" in each["message"] for each in (grace, reserve))
-
-
-@pytest.mark.parametrize(
-    "world",
-    [
-        [policy(suspend=True), pool()],
-        [pool(disruption={"budgets": [{"nodes": "5"}] * 50})],
-    ],
-    ids=["suspended", "no room for a budget"],
-)
-def test_no_template_change_is_proposed_where_drift_cannot_be_blocked(world: list[Object]) -> None:
-    result = suggested(*world[:-1], with_template(world[-1], terminationGracePeriod=None))
-    assert not any(each["driftsNodes"] for each in result["nodePoolChanges"])
 
 
 @pytest.mark.parametrize(
@@ -97,7 +73,7 @@ def test_drifted_nodes_that_stay_are_reported_once() -> None:
     assert run("check", *world).stdout.count("DriftedNodesStay") == 1
 
 
-@pytest.mark.parametrize("existing", [[], [policy()]])
+@pytest.mark.parametrize("existing", [[], [minimal()]])
 def test_suggest_covers_drift_on_a_day_without_any(existing: list[Object]) -> None:
     after, _ = follow([*existing, pool(), *nodes(2, "300h")])
     plan = planned(*after, flags="--new-image")
@@ -106,16 +82,9 @@ def test_suggest_covers_drift_on_a_day_without_any(existing: list[Object]) -> No
 
 def test_two_expiries_do_not_leave_twenty_nodes_to_karpenter() -> None:
     urgent = [drifted(node(f"old-{n}", "90m")) for n in range(2)]
-    after, text = follow([policy(), pool(), *urgent, *map(drifted, nodes(20, "300h"))])
-    assert specs(after)["nightly"]["manageBudgets"] is True
-    assert specs(after)["nightly"]["rotateDrifted"] is True
+    after, text = follow([pool(), *urgent, *map(drifted, nodes(20, "300h"))])
+    assert "rotateDrifted" not in specs(after)["suggested"]
     assert "2 nodes will expire" in text
-
-
-def test_drift_is_covered_even_where_new_hours_are_refused() -> None:
-    after, text = follow([policy(), pool(), *nodes(2, "50h")], "--days Sat")
-    assert specs(after)["nightly"] == policy(rotateDrifted=True, manageBudgets=True)["spec"]
-    assert "Your flags are not applied" in text
 
 
 def test_a_long_grace_period_does_not_pause_consolidation_for_good() -> None:
@@ -151,7 +120,7 @@ def mixed(**disruption: object) -> Object:
         (policy(), mixed(budgets=[{"nodes": "0", "reasons": ["Underutilized"]}]), True),
         (policy(), mixed(), False),
         (policy(), pool(disruption=NO_CONSOLIDATION), False),
-        (policy(**RECOMMENDED_SPEC), mixed(**NO_CONSOLIDATION), False),
+        (minimal(), mixed(**NO_CONSOLIDATION), False),
     ],
 )
 def test_a_policy_that_never_returns_to_spot_is_a_finding(
@@ -172,36 +141,17 @@ def test_a_retired_nodepool_keeps_its_limit_of_zero(existing: list[Object]) -> N
     world = [*existing, limited("api", 2, -8), *nodes(2, "100h")]
     # Either the policy has another strategy than MoveFirst, or no NodePool can take over.
     world += [pool("new")] if existing else []
-    changes = [each for each in suggested(*world)["nodePoolChanges"] if "api" in each["nodePools"]]
-    (change,) = changes
-    assert (change["required"], change["driftsNodes"], "limits" in change["command"]) == (
-        False,
-        True,
-        False,
-    )
-    pause = change["patch"]["spec"]["disruption"]["budgets"][-1]
-    closed = ("45 2 * * *", "23h15m") if existing else ("45 5 * * *", "20h15m")
-    assert (pause["reasons"], pause["schedule"], pause["duration"]) == (["Drifted"], *closed)
+    assert "limits" not in str(suggested(*world)["nodePoolChanges"])
     why = "only strategy: MoveFirst" if existing else "cannot move its Pods to any other NodePool"
     assert why in said("suggest", *world)
     for command in ("check", "plan --all") if existing else ():
         text = said(command, *world)
-        assert ("surge.successorNodePools" in text, "Raise" in text) == (True, False)
+        assert ("default strategy, MoveFirst" in text, "Raise" in text) == (True, False)
 
 
 def test_the_nodes_of_a_retired_nodepool_count_as_expiring() -> None:
     summary = suggested(policy(), limited("api", 2, -8), *nodes(2, "100h"), pool("new"))["summary"]
     assert summary["missed"] == summary["missedWithoutChanges"] > 0
-
-
-@pytest.mark.parametrize(
-    ("block", "rest"),
-    [(HOLD, []), ({"nodes": "0%"}, [{"nodes": "0", "reasons": ["Empty", "Underutilized"]}])],
-)
-def test_retiring_lifts_only_the_block_on_drift(block: Object, rest: list[Object]) -> None:
-    made = merged(limited("api", 2, -8), {"spec": {"disruption": {"budgets": [block]}}})
-    (change,) = suggested(made, *nodes(2, "100h"))["nodePoolChanges"]
-    assert change["patch"]["spec"]["disruption"]["budgets"][:-1] == rest
 
 
 @pytest.mark.parametrize("inactive", ["dryRun", "suspend"])

@@ -9,6 +9,7 @@ from tests.support.forecast.dumps import (
     Object,
     at,
     budget,
+    ours,
     planned,
     pod,
     policy,
@@ -18,7 +19,11 @@ from tests.support.forecast.dumps import (
 from tests.support.rotation.max_age import aged, findings, never_expiring
 
 WITH_DEADLINE = policy(rotateDrifted=True, drift={"deadline": "36h"})
-BLOCKER = (pool(disruption=NO_DRIFT), pod("db", "a"), budget("db"))
+BLOCKER = (
+    pool(marks=ours(drift_since=at("-99h")), disruption=NO_DRIFT),
+    pod("db", "a"),
+    budget("db"),
+)
 
 
 def drifted(both: Object, since: str) -> Object:

@@ -11,6 +11,7 @@ from tests.support.forecast.dumps import (
     Object,
     budget,
     deployment,
+    minimal,
     node,
     pod,
     policy,
@@ -40,7 +41,7 @@ POLICIES: dict[str, list[Object]] = {
     "Surge": [policy()],
     "MoveFirst": [policy(strategy="MoveFirst")],
     "Recreate": [policy(strategy="Recreate")],
-    "Warn": [policy(safety={"workloadChecks": "Warn"})],
+    "minimal": [minimal()],
     "Rotate": [policy(safety={"onLastChance": "Rotate"})],
 }
 

@@ -29,11 +29,15 @@ def test_every_worse_measure_is_on_the_screen_in_the_digest_and_unfolded_on_the_
         strategy="Recreate",
         ageThreshold="20h",
         jobs={"enabled": False},
-        safety={"workloadChecks": "Warn"},
     )
     twin = pod("web", "a")
     twin["metadata"]["name"] = "web-twin"
-    pods = pod("web", "a"), twin, pod("till", "a", KEPT), job_pod("a", "", ran="30h")
+    pods = (
+        pod("web", "a"),
+        twin,
+        pod("till", "a", terminationGracePeriodSeconds=7200),
+        job_pod("a", "", ran="30h"),
+    )
     objects = reckless, pool(), node("a", "300h"), *pods
     total = planned(*objects)["comparison"]["total"]
     worse = sum(value > total["karpenterAlone"][key] for key, value in total["planned"].items())

@@ -126,8 +126,10 @@ def test_a_variable_of_the_webhook_overrides_its_config_map() -> None:
 
 def test_the_flags_preview_the_webhook() -> None:
     assert (outcome(ONE, WEB), outcome(ONE, WEB, flags="--graceful-drain")) == (SINGLE, AVAILABLE)
-    assert outcome(*TWO, flags="--graceful-drain") == TOGETHER
-    assert outcome(*TWO, flags="--protect-last-replica") == AVAILABLE
+    assert outcome(*TWO, flags="--graceful-drain") == AVAILABLE
+    declined = *TWO, WEBHOOK, settings(protectLastReplica="false")
+    assert outcome(*declined, flags="--graceful-drain") == TOGETHER
+    assert outcome(*declined, flags="--protect-last-replica") == AVAILABLE
     without_policy = run("plan --graceful-drain --workload shop/web-5d8", *BASE[1:], ONE, WEB)
     assert "stays available" in without_policy.stdout
 

@@ -38,7 +38,6 @@ from tests.support.forecast.moves import (
     prose,
 )
 from tests.support.forecast.status import status
-from tests.support.forecast.suggestions import limited, nodes, settings, suggested
 
 
 def returns(*entries: tuple[str, str]) -> str:
@@ -270,7 +269,7 @@ def test_a_primary_beside_its_replica_is_rotated_only_with_a_move() -> None:
     surge = planned(policy(), *world)
     (missed,) = surge["missed"]
     assert "shop/db-a-0, shares its node with Pod shop/db-a-1" in missed["message"]
-    assert "strategy: MoveFirst" in missed["advice"]
+    assert "default strategy, MoveFirst" in missed["advice"]
     assert surge["failedAttempts"]
     assert "does not fail over" in prose("status --all", policy(), *world)
     move = planned(MOVE_FIRST, *world)
@@ -287,15 +286,3 @@ def test_check_accepts_the_strategy() -> None:
     assert [each["nodePool"] for each in checked.pop("unprotected")] == ["api"]
     surging = surging.replace("Karpenter may", "The NodePool is not protected. Karpenter may")
     assert checked == json.loads(surging.replace("Surge", "MoveFirst"))
-
-
-def test_suggest_keeps_the_strategy_and_raises_a_limit_instead() -> None:
-    result = suggested(MOVE_FIRST, limited("api", 2, 0), *nodes(2, "100h"))
-    assert settings(result) == [{}]
-    patches = [each["patch"] for each in result["nodePoolChanges"]]
-    assert patches == [{"spec": {"limits": {"cpu": "12"}}}]
-
-
-def test_suggest_gives_a_static_pool_a_recreate_policy_of_its_own() -> None:
-    result = suggested(MOVE_FIRST, pool(), pool("fixed", replicas=1))
-    assert [each["spec"]["strategy"] for each in result["policies"]] == ["MoveFirst", "Recreate"]

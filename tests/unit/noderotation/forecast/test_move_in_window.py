@@ -177,4 +177,4 @@ def test_a_surge_policy_learns_that_detach_pods_needs_move_first(
     rules = policy(safety={"detachPods": detaches})
     world = (rules, pool(), node("a", "40h"), deployment("web", replicas=2), strict, *web)
     text = " ".join(run(command, *world).stdout.split())
-    assert ("set strategy: MoveFirst" in text) == detaches, text
+    assert ("use the default strategy, MoveFirst" in text) == detaches, text

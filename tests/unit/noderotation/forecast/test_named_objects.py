@@ -45,26 +45,24 @@ def warnings(app: str, *objects: Object) -> list[str]:
 
 @pytest.mark.long
 @pytest.mark.parametrize(
-    ("make", "grace", "checks", "code"),
+    ("make", "grace", "code"),
     [
         (
             lambda app: listed(replicas(app), exhausted(app)),
             "1h",
-            "Enforce",
             "DisruptionNotAllowed",
         ),
-        (lambda app: replicas(app, KEPT), "1h", "Warn", "DrainForced"),
-        (lambda app: replicas(app, KEPT), None, "Enforce", "DrainCannotEnd"),
-        (lambda app: pod(app, "a"), "1h", "Enforce", "SingleReplica"),
-        (job, "1h", "Enforce", "JobProtected"),
-        (job, None, "Enforce", "JobProtected"),
-        (lambda app: listed(job(app, ""), budget(app)), "1h", "Enforce", "JobProtected"),
+        (lambda app: replicas(app, KEPT), None, "DrainCannotEnd"),
+        (lambda app: pod(app, "a"), "1h", "SingleReplica"),
+        (job, "1h", "JobProtected"),
+        (job, None, "JobProtected"),
+        (lambda app: listed(job(app, ""), budget(app)), "1h", "JobProtected"),
     ],
 )
 def test_twelve_blocked_workloads_on_one_node_get_the_same_findings(
-    make: Callable[[str], Object], grace: str | None, checks: str, code: str
+    make: Callable[[str], Object], grace: str | None, code: str
 ) -> None:
-    objects = policy(NIGHT, safety={"workloadChecks": checks}), node("a", "300h", grace=grace)
+    objects = policy(NIGHT), node("a", "300h", grace=grace)
     blocked = [*objects, *map(make, APPS), replicas("app")]
     assert {app: warnings(app, *blocked) for app in APPS} == {app: [code] for app in APPS}
     assert warnings("app", *blocked) == []

@@ -18,7 +18,7 @@ from tests.support.forecast.dumps import (
     run,
 )
 from tests.support.forecast.large_fleet import large_fleet
-from tests.support.forecast.suggestions import prose, suggested
+from tests.support.forecast.suggestions import prose, settings, suggested
 
 pytestmark = pytest.mark.long
 
@@ -130,15 +130,8 @@ def test_each_policy_for_six_nodepools_is_needed_and_named_for_its_nodepools() -
         "gpu": "suggested",
         "web": "suggested",
         "batch": "suggested-batch",
-        "data": "suggested-data",
-        "general": "suggested-general",
-        "system": "suggested-recreate",
+        "data": "suggested",
+        "general": "suggested",
+        "system": "suggested",
     }
-    kinds = [(each["spec"]["strategy"], each["spec"]["maxAge"]) for each in result["policies"]]
-    assert len(set(kinds)) == len(kinds)
-
-
-def test_one_max_age_gives_one_policy_for_nodepools_of_different_lifetimes() -> None:
-    world = [pool("a", life="336h"), pool("b", life="504h"), pool("c", life="720h")]
-    assert "--max-age would merge" in run("suggest", *world).stdout
-    assert len(suggested(*world, flags="--max-age 240h")["policies"]) == 1
+    assert [list(each) for each in settings(result)] == [[], ["rotateAhead", "jobs"]]

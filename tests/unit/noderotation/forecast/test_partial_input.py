@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.forecast.dumps import Object, budget, node, pod, policy, pool, run
+from tests.support.forecast.dumps import Object, budget, minimal, node, pod, policy, pool, run
 
 
 def dumped(app: str, namespace: str) -> Object:
@@ -25,7 +25,7 @@ def deployment(namespace: str, ready: int) -> Object:
 
 
 def notes(command: str, *objects: Object) -> list[str]:
-    world = (policy(), pool(), node("a", "200h"), budget("web", 1), *objects)
+    world = (minimal(), pool(), node("a", "200h"), budget("web", 1), *objects)
     result = run(f"{command} -o json", *world)
     found: list[str] = json.loads(result.stdout)["notes"]
     assert result.output.startswith("Cannot tell") == bool(found)

@@ -19,7 +19,7 @@ from tests.support.forecast.dumps import (
 )
 from tests.support.forecast.safety import NIGHT, A, exhausted, job_pod, missed
 
-WARN = policy(NIGHT, safety={"workloadChecks": "Warn"})
+FORCING = policy(NIGHT, safety={"onLastChance": "Rotate"}, jobs={"enabled": False})
 
 
 def owned(kind: str, on: str = "a", **labels: str) -> Object:
@@ -35,19 +35,24 @@ def risks(plan: Any) -> list[tuple[str, str]]:
     return [(each["code"], each["pod"]) for each in plan["findings"] if "pod" in each]
 
 
-@pytest.mark.parametrize("policies", [[], [WARN]], ids=["alone", "with a policy"])
+HARMED = [
+    ([owned("")], "PodWithoutOwner"),
+    ([owned("StatefulSet")], "SingleStatefulPod"),
+    ([owned("Cluster")], "SingleStatefulPod"),
+    ([owned("Cluster", **{"spilo-role": "master"}), owned("Cluster", "x")], "DatabasePrimary"),
+    ([job_pod("a", "")], "JobInterrupted"),
+    ([pod("web", "a", terminationGracePeriodSeconds=7200)], "PodGracePeriodTooLong"),
+]
+BLOCKING = [
+    ([job_pod("a")], "JobInterrupted"),
+    ([pod("web", "a"), exhausted("web")], "PDBExhausted"),
+]
+"""Under a policy, these Pods block their node, which is a finding about the node."""
+
+
 @pytest.mark.parametrize(
-    ("objects", "code"),
-    [
-        ([owned("")], "PodWithoutOwner"),
-        ([owned("StatefulSet")], "SingleStatefulPod"),
-        ([owned("Cluster")], "SingleStatefulPod"),
-        ([owned("Cluster", **{"spilo-role": "master"}), owned("Cluster", "x")], "DatabasePrimary"),
-        ([job_pod("a", "")], "JobInterrupted"),
-        ([job_pod("a")], "JobInterrupted"),
-        ([pod("web", "a"), exhausted("web")], "PDBExhausted"),
-        ([pod("web", "a", terminationGracePeriodSeconds=7200)], "PodGracePeriodTooLong"),
-    ],
+    ("objects", "code", "policies"),
+    [*((*each, []) for each in HARMED + BLOCKING), *((*each, [FORCING]) for each in HARMED)],
 )
 def test_each_harmed_pod_has_a_finding(
     objects: list[Object], code: str, policies: list[Object]
@@ -73,7 +78,7 @@ def test_many_pods_with_one_problem_are_one_short_warning() -> None:
     bare = [owned("") for _ in range(40)]
     for n, each in enumerate(bare):
         each["metadata"]["name"] = f"debug-{n}"
-    short, full = (run(f"plan {flag}", WARN, pool(), A, *bare).stdout for flag in ("", "--all"))
+    short, full = (run(f"plan {flag}", FORCING, pool(), A, *bare).stdout for flag in ("", "--all"))
     assert (short.count("PodWithoutOwner"), full.count("has no owner.")) == (1, 40)
     assert "39 more Pods" in short
 
@@ -115,7 +120,7 @@ def test_the_active_deadline_of_a_job_is_its_end() -> None:
 
 
 @pytest.mark.parametrize("grace", ["1h", None])
-@pytest.mark.parametrize("policies", [[], [policy(NIGHT)], [WARN]])
+@pytest.mark.parametrize("policies", [[], [policy(NIGHT)], [FORCING]])
 @pytest.mark.parametrize("others", [[], [pod("web", "a", KEPT)]])
 def test_no_advice_removes_the_protection_of_a_job(
     grace: str | None, policies: list[Object], others: list[Object]

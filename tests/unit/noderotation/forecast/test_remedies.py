@@ -75,7 +75,7 @@ def test_a_static_pool_is_advised_to_get_a_policy_of_its_own() -> None:
     plan = planned(policy(), *world)
     change = "give this NodePool a separate RotationPolicy with `strategy: Recreate`"
     assert remedies(plan) == {("api", change): 0}
-    assert "a separate policy" in run("check --all", policy(), *world).stdout
+    assert "has the default strategy" in run("check --all", policy(), *world).stdout
     for_all = planned(policy(strategy="Recreate"), *world)
     assert [(f["code"], f["nodePool"]) for f in for_all["findings"]] == [
         ("RecreateUnneeded", "web")

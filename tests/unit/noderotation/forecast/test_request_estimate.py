@@ -121,7 +121,7 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (_pool(expire_after=DAY), "Raise expireAfter"),
         (_pool(static=True), "a successor cannot be provisioned first"),
         (_pool(limits={"cpu": Fraction(4)}, used={"cpu": Fraction(4)}), "Raise spec.limits"),
-        (_pool(limits={"cpu": Fraction(0)}), "surge.successorNodePools"),
+        (_pool(limits={"cpu": Fraction(0)}), "Only the default strategy"),
         (_first(ready=False), "a will expire before being rotated. The Node is not Ready"),
         (_first(deleting_since=NOW - DAY), "a will not be replaced. The node's drain is blocked"),
     ],

@@ -14,6 +14,7 @@ from tests.support.forecast.dumps import (
     at,
     budget,
     deployment,
+    minimal,
     node,
     ours,
     planned,
@@ -24,9 +25,8 @@ from tests.support.forecast.dumps import (
 )
 from tests.support.forecast.histories import ago, healthy, record
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.recommended import RECOMMENDED_SPEC
 
-RECOMMENDED = policy("02:00-06:00", **RECOMMENDED_SPEC, maxAge="720h")
+MINIMAL = minimal("02:00-06:00", maxAge="720h")
 
 
 @pytest.fixture(autouse=True)
@@ -125,7 +125,7 @@ def codes_after_scale_up(*objects: Object) -> set[str]:
     return blocked | {each["code"] for each in plan["findings"] if "pod" in each}
 
 
-@pytest.mark.parametrize("policies", [[], [RECOMMENDED]], ids=["alone", "planned"])
+@pytest.mark.parametrize("policies", [[], [MINIMAL]], ids=["alone", "planned"])
 def test_a_starting_pod_is_no_lasting_blocker(policies: list[Object]) -> None:
     assert codes_after_scale_up(*policies, starting("a", "Pending")) == set()
     assert (
@@ -149,7 +149,7 @@ def test_a_return_that_an_old_release_recorded_names_both_suspects() -> None:
         "imageID": "ami-good",
         "conditions": [{"type": kind, "status": "True"} for kind in ("Ready", "Drifted")],
     }
-    status = run("status -o json", RECOMMENDED, pool(marks=ours(returns=returns)), old, web)
+    status = run("status -o json", MINIMAL, pool(marks=ours(returns=returns)), old, web)
     step = json.loads(status.stdout)["pools"][0]["present"]["nextStep"]["message"]
     assert ("shop/web" in step, "new image" in step, "'ami-good'" in step) == (True, True, True)
 
@@ -159,7 +159,7 @@ def test_a_database_without_a_way_back_is_named_beforehand(command: str) -> None
     owner = {"kind": "StatefulSet", "name": "db", "controller": True}
     database = changed(pod("db", "a"), metadata={"name": "db-0", "ownerReferences": [owner]})
     objects = (*two_nodes(), database, pdb("db", 1, 1), pod("single", "b"))
-    done = run(command, *objects, *([RECOMMENDED] if command == "plan" else []))
+    done = run(command, *objects, *([MINIMAL] if command == "plan" else []))
     assert {"shop/db-0", "AlwaysAllow."} <= set(done.output.split())
 
 
@@ -167,15 +167,6 @@ def test_a_plan_of_nodepool_files_promises_nothing() -> None:
     done = run("plan", pool())
     assert "expires no node" not in on_one_screen(done.stdout)
     assert done.stderr.startswith("Cannot tell")
-
-
-@pytest.mark.parametrize("days", ["Mon,Tue,Wed,Thu,Fri,Sat,Sun", "Mon,Wed,Fri"])
-def test_suggest_does_not_both_advise_and_rule_out_a_longer_life(days: str) -> None:
-    auto_mode = {"template": {"spec": {"nodeClassRef": {"group": "eks.amazonaws.com"}}}}
-    done = run(f"suggest --days {days}", changed(pool(), spec=auto_mode), node("a", "300h"))
-    said = " ".join(done.output.replace("#", "").split())
-    assert ("raise expireAfter" in said, "cannot safely be lengthened" in said) != (True, True)
-    assert "--max-age" in said
 
 
 def test_suggest_for_one_nodepool_counts_only_that_one() -> None:
@@ -196,7 +187,7 @@ def test_the_manager_of_a_streaming_worker_is_no_job() -> None:
         status={"startTime": at("-1h")},
     )
     manager = changed(pod("flink", "a"), metadata={"labels": {"pod-template-hash": "5d8"}})
-    objects = RECOMMENDED, pool(), node("a", "30h"), worker, manager
+    objects = MINIMAL, pool(), node("a", "30h"), worker, manager
     plan = planned(*objects, flags="--workload shop/flink")
     assert [move["pod"] for move in plan["selection"]["workload"]["moves"]] == ["flink-a"]
     assert " is down " in plan["answer"]
@@ -224,7 +215,7 @@ def test_check_refuses_a_name_that_the_api_server_would_refuse(name: str) -> Non
 
 def test_status_lists_a_nodepool_without_a_policy_before_the_quiet_ones() -> None:
     names = [f"team-{number}" for number in range(30)]
-    selective = changed(RECOMMENDED, spec={"nodePoolSelector": {"matchLabels": {"rotate": "yes"}}})
+    selective = changed(MINIMAL, spec={"nodePoolSelector": {"matchLabels": {"rotate": "yes"}}})
     pools = (
         changed(pool(name, life="720h"), metadata={"labels": {"rotate": "yes"}}) for name in names
     )

@@ -22,6 +22,7 @@ from tests.support.forecast.dumps import (
     Object,
     at,
     budget,
+    minimal,
     node,
     ours,
     planned,
@@ -41,7 +42,6 @@ from tests.support.forecast.suggestions import (
     suggested,
 )
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.recommended import RECOMMENDED_SPEC
 
 ARCH = "kubernetes.io/arch"
 ZONE = "topology.kubernetes.io/zone"
@@ -78,7 +78,8 @@ def test_a_selector_without_a_usable_nodepool_is_a_finding() -> None:
 
 
 def test_the_field_must_cover_the_preferred_nodepool() -> None:
-    assert "surge.successorNodePools" in findings(policy(), ON_DEMAND, SPOT)["NodePoolKept"]
+    for rules in (policy(), minimal()):
+        assert "surge.successorNodePools" in findings(rules, ON_DEMAND, SPOT)["NodePoolKept"]
     assert findings(choosing(SHOP), ON_DEMAND, SPOT) == {}
     assert list(findings(choosing(SHOP), ON_DEMAND, NEW, pool("b", weight=5))) == ["NodePoolKept"]
 
@@ -154,13 +155,12 @@ def test_status_shows_a_successor_in_another_nodepool() -> None:
 
 
 @pytest.mark.parametrize("pools", [(ON_DEMAND, SPOT), (RETIRED, NEW), (FULL, SPOT)])
-def test_suggest_gives_the_choice_only_to_weighted_or_retired_nodepools(
+def test_suggest_gives_the_choice_only_to_weighted_nodepools(
     pools: tuple[Object, Object],
 ) -> None:
     after, _ = follow([*pools, *NODES])
-    surges = {name: specs(after)[own]["surge"] for name, own in governing(*after).items()}
-    assert "successorNodePools" not in surges.pop("new", {})
-    expected = RECOMMENDED_SPEC["surge"] | ANY_POOL["spec"]["surge"]
+    surges = {name: specs(after)[own].get("surge") for name, own in governing(*after).items()}
+    expected = {"successorNodePools": {}} if SPOT in pools else None
     assert all(each == expected for each in surges.values())
     assert "api" in surges
     assert specs(after, "NodePool")["api"].get("limits") == pools[0]["spec"].get("limits")
@@ -174,7 +174,8 @@ def test_suggest_gives_the_choice_only_to_weighted_or_retired_nodepools(
 def test_suggest_keeps_the_users_selector_and_zone(selector: Object, other: Object) -> None:
     rules = choosing(selector, ZONE)
     (written,) = suggested(rules, ON_DEMAND, other, *NODES)["policies"]
-    assert written["spec"]["surge"] == rules["spec"]["surge"]
+    for field in ("successorNodePools", "matchNodeRequirements"):
+        assert written["spec"]["surge"][field] == rules["spec"]["surge"][field]
 
 
 def test_suggest_stops_requiring_the_capacity_type() -> None:
@@ -191,7 +192,9 @@ def test_suggest_stops_requiring_the_capacity_type() -> None:
 )
 def test_suggest_gives_the_field_to_no_other_strategy(existing: list[Object], flags: str) -> None:
     after, _ = follow([*existing, ON_DEMAND, SPOT, *NODES], flags)
-    (other,) = (each for each in specs(after).values() if each.get("strategy") != "MoveFirst")
+    (other,) = (
+        each for each in specs(after).values() if each.get("strategy", "MoveFirst") != "MoveFirst"
+    )
     assert "successorNodePools" not in other.get("surge", {})
     assert "ZoneNotReplicated" not in findings(*after)
 
@@ -207,7 +210,7 @@ def test_a_retired_nodepool_does_not_pass_on_its_image(own: Object, *, warns: bo
 @pytest.mark.parametrize("rules", [ANY_POOL, policy()])
 def test_the_advice_for_one_node_keeps_a_limit_of_zero(rules: Object) -> None:
     text = said("plan --node api-0", rules, RETIRED, TAINTED, *NODES)
-    assert "surge.successorNodePools" in text
+    assert "The NodePool has a limit of 0" in text
     assert "Raise spec.limits" not in text
 
 
@@ -254,10 +257,3 @@ def test_the_plan_says_where_the_pods_go_and_when_none_is_left(
     text = said(f"plan --all --pool api --for {span}", ANY_POOL, own, NEW, SPOT, *NODES)
     assert "(by weight: spot, new)" in text
     assert ("is empty after the drain on Tue 2026-11-03" in text) is is_emptied
-
-
-def test_suggest_leaves_the_lifetime_of_a_retired_nodepool_alone() -> None:
-    lines = run("suggest", RETIRED, NEW, *NODES).stderr.splitlines()
-    (command,) = (line for line in lines if '"expireAfter"' in line)
-    assert "patch nodepool new --type" in command
-    assert not any("MaxAgeWithoutReserve" in line for line in lines)

@@ -19,6 +19,7 @@ from tests.support.forecast.dumps import (
     Object,
     at,
     budget,
+    minimal,
     node,
     planned,
     pod,
@@ -41,7 +42,6 @@ from tests.support.forecast.suggestions import (
     suggested,
     with_changes,
 )
-from tests.support.recommended import RECOMMENDED_SPEC
 from tests.support.sizes import sized
 
 SEEDS = range(
@@ -58,47 +58,63 @@ def example() -> Result:
 def test_the_page_shows_real_output() -> None:
     page, done = (EXAMPLE.parents[1] / "docs" / "guides/commands.md").read_text(), example()
     assert done.stdout in page, done.output
-    assert done.stderr.startswith("# With these policies and the required steps, 1 node will")
+    assert done.stderr.startswith("# With these policies and steps, 1 node will")
     assert "# Drains in working hours                 16         0          better" in done.stderr
 
 
-def test_an_easy_fleet_gets_one_policy_with_the_recommended_settings() -> None:
-    done = run("suggest", pool(), pool("web"), *nodes(2, "100h"))
+def test_an_easy_fleet_gets_one_policy_with_only_a_selector_and_windows() -> None:
+    done = run("suggest", pool(), pool("web", life="720h"), *nodes(2, "100h"))
     (document,) = yaml.safe_load_all(done.stdout)
-    assert document["spec"] == policy("02:00-06:00", **RECOMMENDED_SPEC, maxAge="336h")["spec"]
+    assert document["spec"] == minimal("02:00-06:00")["spec"]
     assert "# the default hours; see --days" in done.stdout
     assert done.exit_code == 0
     assert done.output.startswith(
-        "# With these policies and the required steps, no node will expire in the next 31d."
+        "# With these policies and steps, no node will expire in the next 31d"
     )
     assert "If you change nothing, 4 will." in prose(done.stderr)
+    assert "kubectl patch" not in done.output
+
+
+@pytest.mark.parametrize("days", ["daily", "Mon-Fri", "Wed,Sat", "Sat"])
+def test_no_days_need_a_setting(days: str) -> None:
+    assert settings(suggested(pool(life="720h"), flags=f"--days {days}")) == [{}]
+
+
+@pytest.mark.parametrize(("before", "after"), [("daily", "Sat"), ("Sat", "daily")])
+def test_the_default_soak_follows_other_days(before: str, after: str) -> None:
+    world = pool(life="720h")
+    first = suggested(world, flags=f"--days {before}")
+    assert settings(suggested(world, *first["policies"], flags=f"--days {after}")) == [{}]
+
+
+def test_hours_without_a_zone_say_that_they_are_in_utc() -> None:
+    assert "# The hours are in UTC. See --timezone." in run(f"suggest {HOUR}", pool()).stdout
+    assert "See --timezone" not in run(f"suggest {HOUR} --timezone UTC", pool()).stdout
 
 
 def test_nothing_is_promised_without_nodes() -> None:
     assert "will expire" not in run("suggest", pool()).stderr
 
 
-@pytest.mark.parametrize("existing", [[], [policy()]])
+@pytest.mark.parametrize("existing", [[], [minimal()]])
 def test_the_cost_is_that_of_plan_before_and_after_all_changes(existing: list[Object]) -> None:
     world = [pool(), *map(drifted, nodes(2, "300h")), pod("web", "api-0")]
-    result = suggested(*world, *existing)
+    result = suggested(*world, *existing, flags="--max-age 200h")
     old, new = (
         planned(*each, flags="--for 31d")["comparison"]["total"]
         for each in (world + existing, with_changes(result, world) + result["policies"])
     )
     old, new = old["planned"] or old["karpenterAlone"], new["planned"]
-    assert result["policies"][0]["spec"]["manageBudgets"]
     assert result["comparison"] == {"until": at("744h"), "withoutChanges": old, "suggested": new}
-    said = prose(run("suggest", *world, *existing).stderr)
+    said = prose(run("suggest --max-age 200h", *world, *existing).stderr)
     assert f"Pod evictions {old['evictions']} {new['evictions']}" in said
 
 
 def test_a_burst_gets_rotate_ahead_and_survives_slower_rotations() -> None:
     world = [pool(), *nodes(8, "200h")]
-    result = suggested(*world, policy(ageThreshold="calendar"), flags=HOUR)
+    result = suggested(*world, minimal(rotateAhead=False, maxAge="336h"), flags=HOUR)
     estimates = {"provisioningEstimate": "8m", "drainEstimate": "15m"}
-    assert settings(result) == [{"surge": estimates}]
-    assert result["policies"][0]["spec"]["rotateAhead"] is True
+    assert settings(result) == [{"maxAge": "336h", "rotateAhead": True, "surge": estimates}]
     slow = "--for 30d --provisioning 7m --drain 14m"
     assert planned(*world, *result["policies"], flags=slow)["missed"] == []
 
@@ -116,37 +132,51 @@ def test_parallelism_is_raised_only_where_it_helps() -> None:
     assert result["unsolved"]
 
 
-def test_a_static_pool_gets_recreate_through_its_own_labels() -> None:
-    world = [pool(), labelled(pool("fixed", replicas=1), tier="system", version="1")]
+@pytest.mark.parametrize("others", [[], [pool()]])
+def test_a_static_pool_needs_nothing_written(others: list[Object]) -> None:
+    world = [pool("fixed", replicas=1), *nodes(1, "200h", "fixed"), *others]
     result = suggested(*world)
+    assert [each["spec"] for each in result["policies"]] == [minimal("02:00-06:00")["spec"]]
+    assert (result["nodePoolChanges"], result["unsolved"], result["findings"]) == ([], [], [])
+    assert "There is no way back" in str(result["notes"])
+    assert suggested(*world, *result["policies"])["policies"] == result["policies"]
+
+
+def test_recreate_selects_its_pool_through_the_pools_own_labels() -> None:
+    world = [pool(), labelled(pool("fixed", replicas=1), tier="system", version="1")]
+    result = suggested(*world, flags="--recreate fixed")
     assert result["policies"][1]["spec"]["nodePoolSelector"] == {"matchLabels": {"tier": "system"}}
     assert settings(result) == [{}, {"strategy": "Recreate"}]
     assert "labels" not in str(result["nodePoolChanges"])
 
 
-def test_a_static_pool_without_labels_needs_one_and_the_verdict_says_so() -> None:
+def test_recreate_for_a_pool_without_labels_needs_one_and_the_verdict_says_so() -> None:
     world = [pool(), pool("fixed", replicas=1), *nodes(1, "50h", "fixed")]
-    result = suggested(*world)
+    result = suggested(*world, flags="--recreate fixed")
     assert governing(*world, *result["policies"]) == {"api": "suggested", "fixed": "suggested"}
     assert governing(*with_changes(result, world), *result["policies"]) == {
         "api": "suggested",
         "fixed": "suggested-recreate",
     }
-    said = run("suggest", *world).stderr
+    said = run("suggest --recreate fixed", *world).stderr
     assert "kubectl label --overwrite nodepool fixed noderotation.io/policy=suggested-recr" in said
-    assert said.startswith("# With these policies and the required steps, no node will expire")
+    assert said.startswith("# With these policies and steps, no node will expire")
 
 
-@pytest.mark.parametrize(
-    ("room", "recreate", "limit"), [(4, False, 0), (0, True, 0), (-4, False, 12)]
-)
-def test_limits_decide_between_surge_recreate_and_a_higher_limit(
-    *, room: int, recreate: bool, limit: int
+@pytest.mark.parametrize(("room", "limit"), [(4, 0), (0, 12), (-4, 12)])
+def test_a_full_pool_gets_a_higher_limit_after_the_policy_and_never_recreate(
+    room: int, limit: int
 ) -> None:
     result = suggested(limited("api", 2, room), *nodes(2, "100h"))
-    assert ("strategy" in settings(result)[0], result["unsolved"]) == (recreate, [])
-    patches = [each["patch"] for each in result["nodePoolChanges"] if each["required"]]
+    assert (settings(result), result["unsolved"]) == ([{}], [])
+    patches = [each["patch"] for each in result["nodePoolChanges"]]
     assert patches == ([{"spec": {"limits": {"cpu": str(limit)}}}] if limit else [])
+    assert result["steps"][-1]["action"] == ("changeNodePools" if limit else "applyPolicies")
+
+
+def test_a_full_pool_with_a_fallback_needs_nothing_written() -> None:
+    result = suggested(limited("api", 2, 0), pool("spare"), *nodes(2, "100h"))
+    assert (settings(result), result["nodePoolChanges"], result["unsolved"]) == ([{}], [], [])
 
 
 def test_a_short_life_gets_one_chance_or_no_policy_and_weakens_no_other_pool() -> None:
@@ -165,10 +195,10 @@ def test_a_short_life_gets_one_chance_or_no_policy_and_weakens_no_other_pool() -
 def test_existing_policies_keep_their_names_and_their_choices() -> None:
     holiday = [{"start": at("48h"), "end": at("72h"), "reason": "sale: 50% #1"}]
     kept: Object = {"exclusions": holiday, "suspend": True, "safety": {"onLastChance": "Expire"}}
-    old = policy("22:00-23:00", nodePoolSelector={"matchLabels": {"a": "b"}}, **kept)
+    old = minimal("22:00-23:00", nodePoolSelector={"matchLabels": {"a": "b"}}, **kept)
     world = [
         old,
-        policy() | {"metadata": {"name": "suggested"}},
+        minimal() | {"metadata": {"name": "suggested"}},
         labelled(pool(), a="b"),
         pool("x"),
     ]
@@ -182,13 +212,13 @@ def test_a_second_run_prints_the_stored_policies_again() -> None:
     world = [pool(), pool("fixed", replicas=1), *nodes(8, "200h")]
     first = suggested(*world, flags=HOUR)
     stored = [each | {"metadata": each["metadata"] | {"uid": "1"}} for each in first["policies"]]
-    second = suggested(*with_changes(first, world, optional=True), *stored)
+    second = suggested(*with_changes(first, world), *stored)
     assert (second["policies"], second["nodePoolChanges"]) == (first["policies"], [])
 
 
 def test_what_no_policy_can_solve_is_named_and_safety_stays_on() -> None:
     world = [pool(), node("a", "50h", marks=KEPT), node("b", "90h"), pod("db", "b"), budget("db")]
-    done = run("suggest", *world, policy())
+    done = run("suggest", *world, minimal(strategy="Surge"))
     assert (done.exit_code, "safety" in done.stdout) == (1, False)
     assert "a of NodePool api will expire on Wed 04 Nov. The Node has the annotation" in prose(
         done.stderr
@@ -205,11 +235,13 @@ def test_an_expiry_before_the_first_window_is_told_from_a_lasting_problem() -> N
 
 
 def test_protected_jobs_are_awaited() -> None:
-    assert settings(suggested(pool(), node("a", "90h"), job_pod("a", "true"))) == [{"jobs": {}}]
+    assert settings(suggested(pool(), node("a", "90h"), job_pod("a", "true"))) == [
+        {"rotateAhead": False, "jobs": {}}
+    ]
     old = job_pod("a", "true")
     old["status"]["startTime"] = at("-150m")
     result = suggested(pool(), node("a", "90h"), old)
-    assert settings(result) == [{"jobs": {"closeBefore": "5h"}}]
+    assert settings(result) == [{"rotateAhead": False, "jobs": {"closeBefore": "5h"}}]
 
 
 def test_the_flag_for_recreate_overrides_the_guess() -> None:
@@ -228,27 +260,20 @@ def test_long_lived_nodes_are_tested_for_a_whole_life_beside_short_lived_ones() 
     ]
     result = suggested(*slow, *brief, flags=HOUR)
     assert [each["until"] for each in result["nodePools"]] == [at("744h"), at("8784h")]
-    rotates_ahead = result["policies"][0]["spec"]["rotateAhead"]
-    assert (rotates_ahead, result["summary"]["missed"]) == (True, 0)
+    assert result["summary"]["missed"] == 0
 
 
-def test_a_few_more_hours_of_life_are_advised_where_they_reach_another_window() -> None:
-    advice, flags = (
-        "To rotate api a window later (33% less often), raise expireAfter to 342h. That drifts its nodes.",
-        "--days Wed,Sat",
-    )
-    existing = (pool(), policy("02:00-06:00", ageThreshold="calendar"))
-    assert f"ageThreshold: calendar # {advice}" in run(f"suggest {flags}", *existing).stdout
-    assert advice in suggested(*existing, flags=flags)["notes"]
-    new = run(f"suggest {flags}", pool()).stdout
-    assert (
-        "maxAge: 336h # To rotate api a window later (25% less often), raise maxAge to 342h." in new
-    )
-    assert "fewer nodes" not in run(f"suggest {flags}", pool(life="342h")).output
+def test_a_few_more_hours_of_max_age_are_advised_where_they_reach_another_window() -> None:
+    advice = "To rotate api a window later (25% less often), raise maxAge to 342h."
+    flags = "--days Wed,Sat --max-age 336h"
+    assert f"maxAge: 336h # {advice}" in run(f"suggest {flags}", pool(life="720h")).stdout
+    assert advice in suggested(pool(life="720h"), flags=flags)["notes"]
 
 
 def test_nodepools_with_the_same_advice_share_one_comment() -> None:
-    text = run("suggest --days Wed,Sat", pool(), pool("web")).stdout
+    text = run(
+        "suggest --days Wed,Sat --max-age 336h", pool(life="720h"), pool("web", life="720h")
+    ).stdout
     assert "maxAge: 336h # To rotate NodePools api, web a window later" in text
     assert text.count("a window later") == 1
 
@@ -258,9 +283,8 @@ def test_the_summary_of_a_large_fleet_fits_on_one_screen(monkeypatch: pytest.Mon
     monkeypatch.setenv("COLUMNS", "80")
     done = run("suggest", *large_fleet())
     assert len(done.stderr.splitlines()) <= 24, done.stderr
-    assert "Lengthen expireAfter beyond maxAge, or keep it and lower" in prose(done.stderr)
-    # The NodePools have four different lifetimes, and one of them needs Recreate.
-    assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 5
+    # The NodePools have four different lifetimes, and one of them is static. Only Jobs need a second policy.
+    assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
 
 
 @pytest.fixture
@@ -278,7 +302,7 @@ def test_a_narrow_terminal_gets_a_shorter_summary(monkeypatch: pytest.MonkeyPatc
     assert done.stderr.count("\n") <= 24, done.output
     assert done.output.endswith(summary)
     said = summary.replace("\n#  ", "")
-    assert "# With these policies and the required steps, 1 node will expire" in said
+    assert "# With these policies and steps, 1 node will expire" in said
     for part in (
         "apply them",
         "Nodes replaced 310 -> ",
@@ -292,14 +316,14 @@ def test_a_narrow_terminal_gets_a_shorter_summary(monkeypatch: pytest.MonkeyPatc
 def test_the_cost_can_be_printed_alone() -> None:
     world = [pool(), *nodes(2, "100h")]
     *cost, hint = run("suggest --output cost", *world).stdout.splitlines(keepends=True)
-    assert run("suggest", *world).stderr.startswith(f"{''.join(cost)}# 1. Required")
+    assert run("suggest", *world).stderr.startswith(f"{''.join(cost)}# 1. Install")
     assert ("Nodes replaced" in "".join(cost), "Omit" in hint) == (True, True)
 
 
 @pytest.mark.usefixtures("terminal")
 def test_a_terminal_ends_with_the_verdict() -> None:
     said = example().output
-    assert said.index("kind:") < said.index("# 1. Required") < said.index("# With these policies")
+    assert said.index("kind:") < said.index("# 1. Install") < said.index("# With these policies")
 
 
 @pytest.mark.usefixtures("terminal")
@@ -308,10 +332,10 @@ def test_a_short_answer_keeps_its_table_in_a_terminal() -> None:
 
 
 def test_names_from_the_input_cannot_add_yaml_or_commands() -> None:
-    done = run("suggest", pool(), pool("x\nkind: Secret\n'; id #", replicas=1))
+    done = run("suggest", pool(), pool("x\nkind: Secret\n'; id #", life="60h"))
     assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
     commands = (line for line in done.stderr.splitlines() if "kubectl" in line)
-    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [6, 4, 8]
+    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [6, 4]
 
 
 def test_every_setting_survives_the_way_through_yaml() -> None:
@@ -334,6 +358,28 @@ def test_every_setting_survives_the_way_through_yaml() -> None:
     assert isinstance(parsed, Policy)
     text = "\n".join(yaml_lines(manifest_of(parsed)))
     assert parse_policy(yaml.safe_load(text)) == parsed
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        {},
+        {"strategy": "Surge"},
+        {"strategy": "Recreate"},
+        {"ageThreshold": "auto", "rotateDrifted": False},
+        {"drift": {"soak": "0s", "deadline": "Never"}},
+        {"drift": {"soak": "48h"}},
+        {"drift": {"deadline": "10h"}},
+        {"surge": {"maxUnavailable": 1}},
+        {"surge": {"parallelism": "10%", "maxUnavailable": 1}},
+        {"surge": {"successorNodePools": {}}},
+    ],
+)
+def test_a_manifest_has_only_what_differs_from_the_defaults(spec: Object) -> None:
+    original = minimal(**spec)
+    parsed = parse_policy(original)
+    assert isinstance(parsed, Policy)
+    assert manifest_of(parsed) == original
 
 
 def test_the_flags_become_the_window() -> None:

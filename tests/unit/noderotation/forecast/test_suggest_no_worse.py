@@ -12,9 +12,9 @@ import yaml
 
 from noderotation.forecast.suggest import suggestion
 from noderotation.forecast.suggest.comparison import forecast_pools
-from tests.support.forecast.dumps import Object, at, node, planned, policy, pool, run
+from tests.support.forecast.dumps import Object, at, minimal, node, planned, policy, pool, run
 from tests.support.forecast.random_fleets import HOLD, a_fleet, follow, named, specs
-from tests.support.forecast.suggestions import drifted, governing, labelled, nodes
+from tests.support.forecast.suggestions import drifted, governing, labelled, nodes, suggested
 from tests.support.hook_calls.mergepatch import merged
 from tests.support.sizes import sized
 
@@ -30,11 +30,10 @@ def expiries(world: list[Object], span: str = "31d") -> list[tuple[str, str]]:
 
 
 def test_a_policy_is_updated_under_its_name_and_keeps_its_settings() -> None:
-    old = policy(
+    old = minimal(
         exclusions=[{"start": at("48h"), "end": at("72h")}],
         minRotationChances=3,
         surge={"cooldownAfter": "9m", "drainEstimate": "11m"},
-        safety={"workloadChecks": "Warn"},
     )
     world = [old, pool(), *nodes(4, "20h")]
     (printed,) = yaml.safe_load_all(run("suggest", *world).stdout)
@@ -50,22 +49,22 @@ def test_a_setting_that_returns_to_its_default_is_written() -> None:
 
 
 def test_good_policies_are_kept() -> None:
-    world = [policy(rotateDrifted=True), pool(disruption={"budgets": [HOLD]}), *nodes(1, "100h")]
+    world = [minimal(), pool(), *nodes(1, "100h")]
     after, said = follow(world)
     assert (after, said.startswith("Keep your current policies")) == (world, True)
 
 
 def test_hours_that_are_worse_are_refused_for_the_pool_that_they_harm() -> None:
-    world = [policy(), pool(), *nodes(2, "50h"), pool("web"), *nodes(1, "300h", "web")]
+    world = [minimal(), pool(), *nodes(2, "50h"), pool("web"), *nodes(1, "300h", "web")]
     after, said = follow(world, "--days Sat")
     assert "not applied to NodePool api. With your flags, 2 more nodes would expire by" in said
     assert governing(*after) == {"api": "nightly", "web": "suggested"}
-    assert specs(after)["nightly"] == policy(rotateDrifted=True, manageBudgets=True)["spec"]
+    assert specs(after)["nightly"] == minimal()["spec"]
     assert run("suggest --days Sat", *world).exit_code == 1
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("existing", [[], [policy()]])
+@pytest.mark.parametrize("existing", [[], [minimal()]])
 @pytest.mark.parametrize("flags", ["--pool api --pool web", "--skip-pool db --skip-pool ci"])
 def test_pools_that_are_left_out_stay_as_they_are(flags: str, existing: list[Object]) -> None:
     stale = labelled(pool("ci"), **{"noderotation.io/policy": "suggested"})
@@ -91,48 +90,36 @@ def test_conflicting_policies_pass_on_their_exclusions() -> None:
 
 
 @pytest.mark.parametrize("own", [None, [{"nodes": "3"}, {"nodes": "0", "reasons": ["Empty"]}]])
-def test_drifted_nodes_get_rotate_drifted_and_the_budget(own: list[Object] | None) -> None:
+def test_drifted_nodes_are_rotated_without_a_change_to_the_budgets(
+    own: list[Object] | None,
+) -> None:
     made = pool(disruption={"budgets": own}) if own else pool()
-    after, said = follow([policy(), made, *map(drifted, nodes(2, "300h"))])
-    budgets = specs(after, "NodePool")["api"].get("disruption", {}).get("budgets")
-    assert budgets == (own and [*own, HOLD])
-    assert specs(after)["nightly"].get("manageBudgets", False) == (own is None)
+    after, said = follow([made, *map(drifted, nodes(2, "300h"))])
+    assert (after[0], specs(after)["suggested"]) == (made, minimal("02:00-06:00")["spec"])
     assert "2 Drifted nodes outside the maintenance windows" in said
+    assert ("Remove budgets from the manifest" in said) == bool(own)
     assert len(planned(*after)["rotations"]) == 2
     assert follow(after)[0] == after
 
 
 def test_drift_stays_with_karpenter_if_it_begins_in_the_window_and_a_node_would_expire() -> None:
-    world = [policy("00:00-00:30"), pool(), *map(drifted, nodes(1, "2m"))]
-    after, said = follow(world)
-    assert (after, "1 more node would expire" in said) == (world, True)
-
-
-def test_drift_is_not_taken_from_karpenter_for_a_suspended_policy() -> None:
-    world = [policy(suspend=True), pool(), drifted(node("a", "300h"))]
-    assert follow(world)[0] == world
-
-
-def test_drift_stays_with_karpenter_if_it_already_follows_the_windows() -> None:
-    days = HOLD | {"schedule": "0 3 * * *", "duration": "23h"}
-    world = [policy(), pool(disruption={"budgets": [days]}), drifted(node("a", "300h"))]
-    assert follow(world)[0] == world
+    world = [pool(), *map(drifted, nodes(1, "2m"))]
+    result = suggested(*world, flags="--start 00:00 --end 00:30 --for 1d")
+    assert (result["policies"], "1 more node would expire" in str(result["unsolved"])) == ([], True)
 
 
 def test_drifted_nodes_that_a_budget_blocks_are_rotated() -> None:
     disruption = {"consolidationPolicy": "WhenEmpty", "budgets": [HOLD]}
     world = [pool(disruption=disruption), drifted(node("a", "300h"))]
     after, said = follow(world)
-    assert (after[:2], specs(after)["suggested"]["rotateDrifted"]) == (world, True)
+    assert after[:2] == world
     assert "1 Drifted node of NodePool api within 1 day." in said
 
 
 def test_labels_annotations_and_disabled_sections_are_kept() -> None:
-    old = policy(
+    old = minimal(
         jobs={"enabled": False, "closeBefore": "5h"},
         prePull={"enabled": False, "timeout": "7m"},
-        rotateDrifted=True,
-        manageBudgets=True,
     )
     old["metadata"] |= {"labels": {"team": "x"}, "annotations": {"wave": "2"}}
     applied = {"kubectl.kubernetes.io/last-applied-configuration": "{}"}
@@ -152,7 +139,7 @@ def with_drift_budget(world: list[Object], policy_names: dict[str, str]) -> set[
     policies, found = specs(world), set()
     for name, own in specs(world, "NodePool").items():
         rules = policies[policy_names[name]] if name in policy_names else {}
-        is_managed = rules.get("manageBudgets") and rules.get("rotateDrifted")
+        is_managed = rules and rules.get("manageBudgets", True) and rules.get("rotateDrifted", True)
         if is_managed or HOLD in own.get("disruption", {}).get("budgets", ()):
             found.add(name)
     return found
@@ -178,7 +165,9 @@ def judge(seed: int) -> str:
     old, new = ({each["nodePool"]: each["policy"] for each in c["pools"]} for c in checks)
     for each in checks[1]["findings"]:
         place = each["nodePool"] or each["policy"]
-        places = re.findall(rf"{each['code']}(?: for (.*?):|\).*? nodepool (.*?) --type)", said)
+        places = re.findall(rf"{each['code']} for (.*?):", said)
+        if each["message"].startswith("The NodePool is not protected."):
+            places += re.findall(r"NodePools? ([^.]*) (?:is|are) not protected", said)
         assert place in re.findall(r"[\w-]+", str(places)), (seed, each)
     for name, own in old.items():
         was, becomes = specs(world)[own], specs(after)[new[name]]

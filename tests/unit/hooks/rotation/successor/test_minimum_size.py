@@ -17,9 +17,10 @@ from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.node_fit import AvoidReason, Host, first_fit_failure
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.requirements import labels_satisfy
-from noderotation.forecast.recommended import RECOMMENDED_POLICY
+from noderotation.forecast.defaults import minimal_policy
 from tests.support.rotation.old_node import CLAIM, amounts, workload
 
+MINIMAL = minimal_policy()
 ENI = "vpc.amazonaws.com/pod-eni"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
@@ -81,7 +82,7 @@ def build(
     old: Node,
     pods: tuple[Pod, ...],
     context: PlaceholderContext | None = None,
-    policy: Policy = RECOMMENDED_POLICY,
+    policy: Policy = MINIMAL,
     pool: Pool = ANY_MACHINE,
 ) -> Placeholder:
     claim = replace(CLAIM, allocatable=old.allocatable)
@@ -146,7 +147,7 @@ def test_with_another_provider_the_slots_grow_with_the_cpus(count: int, cpus: in
 
 @pytest.mark.parametrize("given_up", [0, 1, 2, 3])
 def test_karpenter_gives_up_the_size_after_the_policys_preferences(given_up: int) -> None:
-    policy = replace(RECOMMENDED_POLICY, preferred=(names.ZONE_LABEL, names.CAPACITY_TYPE_LABEL))
+    policy = replace(MINIMAL, preferred=(names.ZONE_LABEL, names.CAPACITY_TYPE_LABEL))
     built = build(node_of("m5.large"), small_pods(6), policy=policy)
     assert "m7a.medium" not in choice(built, given_up=given_up)
 
@@ -271,7 +272,7 @@ def test_the_recommended_policy_keeps_only_what_a_pod_asks_for(
 
 
 def test_beside_other_rotations_karpenter_keeps_a_term_that_a_new_node_can_meet() -> None:
-    policy = replace(RECOMMENDED_POLICY, parallelism=2)
+    policy = replace(MINIMAL, parallelism=2)
     built = build(node_of("m5.large"), small_pods(6), policy=policy)
     terms = built.manifest["spec"]["affinity"]["nodeAffinity"][REQUIRED]["nodeSelectorTerms"]
     for term in (terms[0], terms[-1]):

@@ -8,7 +8,10 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: api
-  ageThreshold: calendar
+  strategy: Surge
+  rotateDrifted: false
+  manageBudgets: false
+  rotateAhead: false
   minRotationChances: 2
   maintenanceWindows:
     - timezone: Asia/Tokyo
