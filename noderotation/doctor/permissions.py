@@ -63,20 +63,14 @@ POD_PATCHES: Final = Declinable(
 DECLINABLE: Final = (EVICTIONS, POOL_PATCHES, POD_PATCHES)
 
 
-def check_hook_server(
-    installation: Installation, *, moves: bool = False, policies: Sequence[Policy] = ()
-) -> Outcome:
-    """Review the hook server's permissions, also for future ``policies``, or one that ``moves`` Pods."""
+def check_hook_server(installation: Installation, *, policies: Sequence[Policy] = ()) -> Outcome:
+    """Review the hook server's permissions, also for ``policies`` that are not stored yet."""
     needed, files = required.HOOK_SERVER, "manifests/hooks/rbac.yaml"
     if installation.has_graceful_drain:
         needed += required.HOOK_SERVER_FOR_DRAIN
         files += " and manifests/drain/rbac.yaml"
     policies = (*policies, *valid_policies(installation))
-    used = [
-        part
-        for part in DECLINABLE
-        if any(map(part.is_used_by, policies)) or (moves and part is EVICTIONS)
-    ]
+    used = [part for part in DECLINABLE if any(map(part.is_used_by, policies))]
     return _review(installation, installation.require_hook_server().user, needed, files, used)
 
 
@@ -84,14 +78,6 @@ def lacks(installation: Installation, needed: Iterable[Permission]) -> bool:
     """Return whether the hook server lacks one of the permissions. Raise if that cannot be found out."""
     user = installation.require_hook_server().user
     return not all(is_allowed(installation, user, one) for one in needed)
-
-
-def lacks_permission(installation: Installation, needed: Iterable[Permission]) -> bool:
-    """Return whether the hook server is known to lack one of the permissions."""
-    try:
-        return lacks(installation, needed)
-    except CannotCheck, ReadError:
-        return False
 
 
 def is_allowed(installation: Installation, user: str, permission: Permission) -> bool:

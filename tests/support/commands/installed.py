@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from hooks import names
+from hooks.drain.consequences import PROBE_ANSWER
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.disruption.managed import wanted_change
@@ -19,12 +20,31 @@ from tests.support.api.things import POOLS
 from tests.support.commands.doctor_paths import CRDS, POLICIES, PROXY, calls
 from tests.support.forecast.dumps import Object
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.repository.manifest_files import ALL, HOOKS, SYSTEM, the
+from tests.support.repository.manifest_files import ALL, EVICTION, HOOKS, SYSTEM, the
 
 _OPEN_SCHEMA = {"openAPIV3Schema": {"x-kubernetes-preserve-unknown-fields": True}}
 _ANY_CRD = {"spec": {"versions": [{"name": "v1alpha1", "served": True, "schema": _OPEN_SCHEMA}]}}
 WEEK = timedelta(weeks=1)
 RELEASE = {"meta.helm.sh/release-name": "rotator", "meta.helm.sh/release-namespace": "platform"}
+_OPERATOR = "/apis/monitoring.coreos.com/v1"
+_SELECTORS = (
+    f"{kind}{of}Selector" for kind in ("rule", "serviceMonitor") for of in ("", "Namespace")
+)
+_OURS = {"metadata": {"name": "noderotation", "namespace": SYSTEM}}
+_PROMETHEUS = {"alerting": {"alertmanagers": [{"name": "main"}]}} | {key: {} for key in _SELECTORS}
+_UNSERVED: dict[str, Object] = {
+    f"/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas/{EVICTION}": the(
+        "FlowSchema", None, EVICTION
+    ),
+    f"/apis/networking.k8s.io/v1/namespaces/{SYSTEM}/networkpolicies": {"items": []},
+    _OPERATOR: {
+        "resources": [{"kind": k} for k in ("Prometheus", "PrometheusRule", "ServiceMonitor")]
+    },
+    f"{_OPERATOR}/prometheusrules": {"items": [_OURS]},
+    f"{_OPERATOR}/servicemonitors": {"items": [_OURS]},
+    f"{_OPERATOR}/prometheuses": {"items": [_OURS | {"spec": _PROMETHEUS}]},
+}
+"""The rest of the default installation, of kinds that the embedded API server lacks."""
 
 
 def put(server: StandIn, *objects: Object) -> None:
@@ -61,6 +81,7 @@ class Installed:
         hooks = copy.deepcopy(the("Deployment", SYSTEM, HOOKS))
         hooks["metadata"]["annotations"] = RELEASE
         hooks["spec"]["replicas"] = 1
+        webhook = merged(the("Deployment", SYSTEM, EVICTION), {"spec": {"replicas": 1}})
         labels = {"app.kubernetes.io/name": "metacontroller"}
         containers = [{"name": "metacontroller", "image": "metacontroller:v4.17.2"}]
         template = {"metadata": {"labels": labels}, "spec": {"containers": containers}}
@@ -73,6 +94,12 @@ class Installed:
             server,
             hooks,
             _pod_of(hooks, "hooks-1"),
+            webhook,
+            _pod_of(webhook, "eviction-1"),
+            the("ConfigMap", SYSTEM, names.DRAIN_CONFIG_MAP),
+            the("ValidatingWebhookConfiguration", None, names.WEBHOOK_CONFIGURATION),
+            the("DecoratorController", None, names.DRAIN_CONTROLLER),
+            {"kind": "Namespace", "metadata": {"name": "default"}},
             metacontroller,
             _pod_of(metacontroller, "metacontroller-0"),
             the("DecoratorController", None, "node-rotation"),
@@ -87,8 +114,8 @@ class Installed:
         server.rules.append(self._respond)
 
     def _respond(self, seen: Seen) -> Reply | None:
-        if seen.path.startswith(CRDS):
-            return Reply(200, _ANY_CRD)
+        if seen.path.startswith(CRDS) or seen.path in _UNSERVED:
+            return Reply(200, _UNSERVED.get(seen.path, _ANY_CRD))
         if seen.path == PROXY:
             return self.counter(seen)
         if seen.path.endswith("/subjectaccessreviews"):
@@ -97,7 +124,7 @@ class Installed:
             user = seen.headers.get("Impersonate-User")
             return Reply(201, {"status": {"userInfo": {"username": user}}})
         if seen.path.endswith("/eviction"):
-            return Reply(201, {})
+            return Reply(201, {}, {"Warning": PROBE_ANSWER})
         if self.syncs and seen.method == "GET" and seen.path.startswith(POLICIES):
             self._sync_budgets()
             self._sync_policies()

@@ -535,7 +535,11 @@ def test_an_unreachable_cluster(tmp_path: Path) -> None:
         ),
         (
             "ThroughputBurstShortfall",
-            [policy(), pool(), *(claim(f"c-{n}", "336h") for n in range(21))],
+            [
+                policy() + "  surge: {parallelism: 1}",
+                pool(),
+                *(claim(f"c-{n}", "336h") for n in range(21)),
+            ],
         ),
         (
             "ExclusionShortensLead",

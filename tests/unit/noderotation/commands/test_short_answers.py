@@ -67,10 +67,10 @@ def test_several_policies_fit_one_screen(
     for name, life in zip(POOLS, ("720h", "60h", "480h"), strict=False):
         machine = node(f"{name}-a", "50h", of=name, life=life)
         put(empty.server, pool(name, life=life), machine, pod(name, f"{name}-a"))
-    said = on_one_screen(run(*APPLY, "--yes", f"--recreate={POOLS[2]}").stdout)
+    said = on_one_screen(run(*APPLY, "--yes").stdout)
     policies = empty.stored(POLICIES)
-    assert len(policies) == 3
-    assert all(name in said for name in (*policies, "minRotationChances", "Recreate", POLICY_LABEL))
+    assert len(policies) == 2
+    assert all(name in said for name in (*policies, "minRotationChances", POLICY_LABEL))
 
 
 def test_doctor_merges_only_the_same_refusals(capsys: pytest.CaptureFixture[str]) -> None:
