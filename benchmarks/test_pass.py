@@ -3,7 +3,7 @@
 The request is made from a recorded one, managedFields included, and is as large as what a real
 Metacontroller sends for such a pool (5.4 MB). A pass is everything between the
 bytes of the request and those of the answer: parse, observe, decide, write, answer; its live reads
-are answered from memory. The cases with a policy as ``suggest`` writes it also count the history's work.
+are answered from memory. The cases with ``rotateAhead`` and parallel rotations also count the history's work.
 Processor time is compared, the median of ratios, so that a busy machine changes little.
 """
 
@@ -34,6 +34,7 @@ from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.log import configure
 from tests.support.api.live import CLAIM, NODE, POD, POOL, Live
 from tests.support.protocol.recorded import body, exchanges, lines, syncs
+from tests.support.seed_settings import surge_only
 
 Json = dict[str, Any]
 
@@ -119,7 +120,7 @@ def scene(step: str, age_threshold: str) -> Scene:
     request = copy.deepcopy([one for one in syncs() if one["step"] == step][-1]["request"])
     crowd(request)
     (policy,) = request["related"][names.ROTATIONPOLICY_GROUP].values()
-    policy["spec"]["ageThreshold"] = age_threshold
+    policy["spec"] = surge_only(policy["spec"]) | {"ageThreshold": age_threshold}
     return Scene(body(request), Live(around(request)))
 
 
@@ -134,7 +135,7 @@ def suggested_scene(oldest: timedelta, apart: timedelta) -> Scene:
         claim["spec"]["expireAfter"] = "720h"
     (policy,) = request["related"][names.ROTATIONPOLICY_GROUP].values()
     del policy["spec"]["minRotationChances"]
-    policy["spec"] |= {"rotateAhead": True, "surge": {"parallelism": 5}}
+    policy["spec"] |= {"rotateAhead": True, "surge": {"parallelism": 5, "maxUnavailable": 1}}
     policy["spec"]["maintenanceWindows"][0] |= {"start": "18:00", "end": "22:00"}
     return Scene(body(request), Live(around(request)))
 

@@ -19,6 +19,7 @@ from tests.support.scenarios.embedded_machines import PACE
 from tests.support.scenarios.manifests import Shape, lodgers
 from tests.support.scenarios.policies import policy
 from tests.support.scenarios.world import World
+from tests.support.seed_settings import surge_only
 from tests.support.soak.lanes.direct import DirectStage
 
 _PATH: Final = re.compile(r"/v1\w*/(?:namespaces/[^/]+/)?(?P<resource>\w+)(?P<name>/)?")
@@ -78,7 +79,7 @@ class _CountingStage(DirectStage):
 
 
 def count_on_embedded_cluster() -> tuple[dict[str, float], list[datetime]]:
-    """Rotate three nodes with default settings. Return a rotation's calls, and the times of the heartbeats.
+    """Rotate three nodes with Surge and the default times. Return a rotation's calls, and the heartbeats.
 
     The heartbeat is written with or without a rotation, so its count would only measure how long this runs.
     """
@@ -89,7 +90,7 @@ def count_on_embedded_cluster() -> tuple[dict[str, float], list[datetime]]:
         stage.pause(3600)
         defaults = policy(driver.pool)
         del defaults["spec"]["surge"], defaults["spec"]["safety"]
-        stage.api.apply_objects(defaults)
+        stage.api.apply_objects(defaults | {"spec": surge_only(defaults["spec"])})
         stage.pause(5)
         stage.counted.clear()
         driver.ask()

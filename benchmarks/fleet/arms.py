@@ -24,10 +24,11 @@ from tests.support.real.e2e.history import Recorder
 from tests.support.real.e2e.installation import Installation
 from tests.support.real.e2e.programs import programs
 from tests.support.scenarios.policies import ALWAYS_OPEN
+from tests.support.seed_settings import surge_only
 from tests.support.waiting import wait_until
 
 NODEROTATION: Final = "noderotation"
-"""The arm with the default strategy, Surge."""
+"""The arm with the strategy Surge."""
 MOVE_FIRST: Final = "move-first"
 KARPENTER: Final = "karpenter"
 LONGEST: Final = 1800
@@ -60,7 +61,7 @@ def _karpenter_alone(plane: ControlPlane) -> Iterator[None]:
 
 @contextmanager
 def _noderotation(strategy: str, plane: ControlPlane) -> Iterator[None]:
-    """Run noderotation and the graceful drain, with the NodePool set up as ``check`` advises."""
+    """Run noderotation and the graceful drain, with budgets that block drift and consolidation."""
     installation = Installation(plane)
     installation.install()
     if strategy == "MoveFirst":
@@ -69,7 +70,9 @@ def _noderotation(strategy: str, plane: ControlPlane) -> Iterator[None]:
     drain.install()
     _set_budgets(plane, {"nodes": "0", "reasons": ["Drifted", "Underutilized"]})
     with installation.controller(), installation.hooks(), drain.serving():
-        plane.api.apply_objects(POLICY | {"spec": POLICY["spec"] | {"strategy": strategy}})
+        plane.api.apply_objects(
+            POLICY | {"spec": surge_only(POLICY["spec"] | {"strategy": strategy})}
+        )
         # The status shows that Metacontroller has started, which must not count as rotation time.
         wait_until(
             "the RotationPolicy has a status",
