@@ -61,11 +61,13 @@ class Comparison:
         }
 
 
-def measure(changes: Sequence[Change]) -> Figures:
+def measure(
+    changes: Sequence[Change], windows: Sequence[schedule.Window] = schedule.WINDOWS
+) -> Figures:
     """Return the figures of a history of the demo's cluster, from the time of the installation on."""
     figures = Figures()
     moments = replay(changes)
-    _measure_replacement(_until_the_image_changes(moments), figures)
+    _measure_replacement(_until_the_image_changes(moments), windows, figures)
     _measure_bad_image(_until_the_image_changes(moments), figures)
     return figures
 
@@ -78,7 +80,9 @@ def _until_the_image_changes(moments: Iterator[Moment]) -> Iterator[Moment]:
             yield moment
 
 
-def _measure_replacement(moments: Iterator[Moment], figures: Figures) -> None:
+def _measure_replacement(
+    moments: Iterator[Moment], windows: Sequence[schedule.Window], figures: Figures
+) -> None:
     since, unscheduled, down = 0.0, 0, 0
     first_drain: float | None = None
     created: set[str] = set()
@@ -97,7 +101,7 @@ def _measure_replacement(moments: Iterator[Moment], figures: Figures) -> None:
             figures.replacement_seconds = change.at - (first_drain or change.at)
         elif _starts_a_drain(moment):
             first_drain = first_drain or change.at
-            figures.drained_in_window += _is_in_a_window(change)
+            figures.drained_in_window += _is_in_a_window(change, windows)
             if not _have_pods_moved(world, change.object):
                 figures.drained_without_replacement += not _has_replacement(world, change.object)
     figures.nodes_created = len(created)
@@ -119,9 +123,9 @@ def _starts_a_drain(moment: Moment) -> bool:
     )
 
 
-def _is_in_a_window(change: Change) -> bool:
+def _is_in_a_window(change: Change, windows: Sequence[schedule.Window]) -> bool:
     at = schedule.BEGIN + timedelta(seconds=change.at)
-    return any(window.start <= at < window.end for window in schedule.WINDOWS)
+    return any(window.start <= at < window.end for window in windows)
 
 
 def _is_empty(world: World, claim: Object) -> bool:

@@ -27,7 +27,8 @@ def default_set_up() -> SetUp:
     """Return the defaults of the NodePool's budgets, the policy and the installation."""
     pool = manifests.node_pool()
     del pool["spec"]["disruption"]["budgets"]
-    return SetUp(pool, manifests.policy(), SETTINGS | {"NODEROTATION_PROTECT_LAST_REPLICA": "true"})
+    settings = SETTINGS | {"NODEROTATION_PROTECT_LAST_REPLICA": "true"}
+    return SetUp(pool, manifests.policy(), settings, schedule.ONE_WINDOW)
 
 
 class DefaultsDemo(Demo):

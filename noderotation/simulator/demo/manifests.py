@@ -3,14 +3,14 @@
 :mod:`.installation` has the objects of noderotation itself.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Final
 
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import Obj
-from noderotation.simulator.demo.schedule import HOURS, LIFETIME, Window
+from noderotation.simulator.demo.schedule import LIFETIME, ONE_WINDOW, WINDOWS, Window
 
 POOL: Final = "shop"
 NAMESPACE: Final = "shop"
@@ -143,28 +143,30 @@ def agent() -> Obj:
     return _workload("DaemonSet", AGENT, {"cpu": "100m", "memory": "64Mi"}, {}, {})
 
 
-def policy() -> Obj:
-    """Return the RotationPolicy, which has only a selector and two windows each night."""
+def policy(windows: Sequence[Window] = ONE_WINDOW) -> Obj:
+    """Return the RotationPolicy, which has only a selector and these windows in each night."""
     days = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
-    windows = [
-        {"timezone": "UTC", "days": days, "start": start, "end": end} for start, end in HOURS
-    ]
     return {
         "apiVersion": "noderotation.io/v1alpha1",
         "kind": "RotationPolicy",
         "metadata": {"name": "nightly"},
         "spec": {
             "nodePoolSelector": {"matchLabels": {"workload": POOL}},
-            "maintenanceWindows": windows,
+            "maintenanceWindows": [window(each) | {"days": days} for each in windows],
         },
     }
 
 
 def surge_policy() -> Obj:
     """Return the RotationPolicy with the strategy Surge, and with estimates for this fast cluster."""
-    surge = {"cooldownAfter": "15m", "provisioningEstimate": "2m", "drainEstimate": "3m"}
-    minimal = policy()
-    return minimal | {"spec": minimal["spec"] | {"strategy": "Surge", "surge": surge}}
+    settings = {
+        "strategy": "Surge",
+        # All nodes are hours old when the image is rolled back, so a soak would keep the bad node for a day.
+        "drift": {"soak": "0s"},
+        "surge": {"cooldownAfter": "15m", "provisioningEstimate": "2m", "drainEstimate": "3m"},
+    }
+    minimal = policy(WINDOWS)
+    return minimal | {"spec": minimal["spec"] | settings}
 
 
 def window(once: Window) -> Obj:

@@ -126,9 +126,7 @@ def _rotations(end: Report, width: int) -> Table:
 
 
 def _hours(rotation: RotationReport) -> str:
-    if rotation.window is None:
-        return "none"
-    return f"{rotation.window.start:%H:%M}-{rotation.window.closes}"
+    return "none" if rotation.window is None else rotation.window.hours
 
 
 def _span(span: timedelta | None) -> str:

@@ -76,6 +76,7 @@ class SetUp:
     node_pool: Obj
     policy: Obj
     settings: dict[str, str]
+    windows: tuple[schedule.Window, ...]
 
 
 class Demo(ABC):
@@ -87,7 +88,7 @@ class Demo(ABC):
         self._set_up = set_up
         self._seed = seed
         self._screen = screen
-        self._progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN)
+        self._progress = Progress(manifests.POOL, set_up.windows, schedule.BEGIN)
         self._history: list[Change] = []
         self._revision = 0
         self._pacer = Pacer(self._progress, screen, pace)
@@ -123,11 +124,12 @@ class Demo(ABC):
         return Case(self.history, manifests.POOL, self.marks)
 
     def _report(self, verdict: Verdict) -> Report:
-        return report(verdict, schedule.BEGIN, schedule.WINDOWS, self.history)
+        return report(verdict, schedule.BEGIN, self._set_up.windows, self.history)
 
     def _compare(self) -> Comparison:
         self._watch(WATCH_BASELINE)
-        return Comparison(measure(self._history), measure(run_karpenter_alone(self._seed)))
+        windows, alone = self._set_up.windows, run_karpenter_alone(self._seed)
+        return Comparison(measure(self._history, windows), measure(alone, windows))
 
     def _watch(self, headline: str) -> None:
         self._progress.headline = headline
@@ -212,6 +214,5 @@ class Demo(ABC):
         )
         first = schedule.BEGIN + schedule.LIFETIME
         self._say(f"The first of the {manifests.SIZE} nodes will expire on {first:%a %H:%M}.")
-        self._say(
-            f"An administrator installs noderotation, with the maintenance windows {schedule.HOURS_TEXT}."
-        )
+        hours = " and ".join(each.hours for each in self._set_up.windows)
+        self._say(f"An administrator installs noderotation, with the maintenance windows {hours}.")

@@ -1,7 +1,7 @@
 """The demo's timetable: the nodes' lifetimes, the installation, and the maintenance windows.
 
-The nodes are created on a Monday in May and expire after twenty days. Each night has two windows, and
-noderotation is installed before the last two windows of the nodes' lives.
+The nodes are created on a Monday in May and expire after twenty days. noderotation is installed on the
+evening before the first of them expire.
 """
 
 from dataclasses import dataclass
@@ -16,8 +16,6 @@ GROWTH: Final = tuple(timedelta(hours=hours) for hours in range(4))
 The single-replica Deployment is created in the last step."""
 INSTALLED: Final = datetime(2026, 6, 6, 21, 30, tzinfo=UTC)
 """The Saturday evening on which noderotation and the policy are installed."""
-HOURS: Final = (("22:00", "24:00"), ("04:00", "06:00"))
-HOURS_TEXT: Final = " and ".join(f"{start}-{end}" for start, end in HOURS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,12 +30,19 @@ class Window:
         """Return the time of day at which the window ends. Midnight is 24:00, as in a policy."""
         return "24:00" if self.end.time() == time() else f"{self.end:%H:%M}"
 
+    @property
+    def hours(self) -> str:
+        """Return the times of day at which the window opens and ends, such as 22:00-24:00."""
+        return f"{self.start:%H:%M}-{self.closes}"
+
 
 WINDOWS: Final = (
     Window(datetime(2026, 6, 6, 22, tzinfo=UTC), datetime(2026, 6, 7, 0, tzinfo=UTC)),
     Window(datetime(2026, 6, 7, 4, tzinfo=UTC), datetime(2026, 6, 7, 6, tzinfo=UTC)),
 )
-"""The windows of one night; all deadlines come in the morning after it."""
+"""The windows of that night in the scenario ``faults``. All deadlines come in the morning after them."""
+ONE_WINDOW: Final = (Window(WINDOWS[0].end, WINDOWS[1].end),)
+"""The window of the scenario ``defaults``, in which all nodes fit with a policy's default estimates."""
 LAST_DEADLINE: Final = BEGIN + GROWTH[-1] + LIFETIME + timedelta(minutes=5)
 ALL_EXPIRED: Final = LAST_DEADLINE + timedelta(minutes=45)
 """By this time, Karpenter has replaced every old node that was not rotated."""

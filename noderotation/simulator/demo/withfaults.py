@@ -36,9 +36,8 @@ class FaultsDemo(Demo):
 
     def __init__(self, seed: int, screen: Screen, pace: float) -> None:
         """Create the cluster."""
-        super().__init__(
-            seed, screen, pace, SetUp(manifests.node_pool(), manifests.surge_policy(), SETTINGS)
-        )
+        set_up = SetUp(manifests.node_pool(), manifests.surge_policy(), SETTINGS, schedule.WINDOWS)
+        super().__init__(seed, screen, pace, set_up)
         self._scenario = Scenario(self._cluster.store, self._cluster.at, self._say)
 
     @property

@@ -55,7 +55,7 @@ def test_the_summary_fits_on_one_screen_and_says_where_to_go_next(ran: Ran) -> N
 
 
 def test_the_comparison_counts_neither_a_move_nor_an_empty_successor_as_harm(ran: Ran) -> None:
-    figures = measure(ran.changes)
+    figures = measure(ran.changes, schedule.ONE_WINDOW)
     assert (figures.drained_in_window, figures.drained_without_replacement) == (manifests.SIZE, 0)
     assert (figures.bad_image_drains, figures.bad_image_unavailable_pods) == (0, 1)
 
@@ -67,7 +67,7 @@ def test_the_page_lasts_until_the_nodes_would_expire(ran: Ran) -> None:
 
 
 def test_the_live_view_shows_the_expiry_and_the_move_within_80_by_24(ran: Ran) -> None:
-    progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN)
+    progress = Progress(manifests.POOL, schedule.ONE_WINDOW, schedule.BEGIN)
     progress.headline = WATCH_NIGHT
     for change in ran.changes:
         progress.see(change)

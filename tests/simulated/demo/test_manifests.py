@@ -49,7 +49,7 @@ def test_the_service_that_the_webhook_names_is_the_one_of_the_manifests() -> Non
     assert port in ports
 
 
-def checked(tmp_path: Path, *flags: str) -> Any:
+def checked(tmp_path: Path, policy: Any, *flags: str) -> Any:
     """What a command for operators says about the demo's policy and pool."""
     claims = [
         {
@@ -66,7 +66,7 @@ def checked(tmp_path: Path, *flags: str) -> Any:
         for number in range(manifests.SIZE)
     ]
     file = tmp_path / "demo.json"
-    things = [manifests.policy(), manifests.node_pool(), *claims]
+    things = [policy, manifests.node_pool(), *claims]
     file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": things}))
     at = schedule.INSTALLED.isoformat()
     done = CliRunner().invoke(group, [*flags, "-f", str(file), "--at", at, "--output", "json"])
@@ -74,19 +74,29 @@ def checked(tmp_path: Path, *flags: str) -> Any:
     return json.loads(done.stdout)
 
 
-def test_our_own_check_finds_nothing_wrong(tmp_path: Path) -> None:
-    found = checked(tmp_path, "check")
+@pytest.mark.parametrize(
+    "policy", [manifests.policy(), manifests.surge_policy()], ids=["defaults", "faults"]
+)
+def test_our_own_check_finds_nothing_wrong(tmp_path: Path, policy: Any) -> None:
+    found = checked(tmp_path, policy, "check")
     assert found["findings"] == []
     assert [pool["policy"] for pool in found["pools"]] == ["nightly"]
 
 
-def test_the_windows_are_those_of_the_policy(tmp_path: Path) -> None:
-    (told,) = checked(tmp_path, "windows", "--for", "12h")["policies"]
+@pytest.mark.parametrize(
+    ("policy", "windows"),
+    [(manifests.policy(), schedule.ONE_WINDOW), (manifests.surge_policy(), schedule.WINDOWS)],
+    ids=["defaults", "faults"],
+)
+def test_the_windows_are_those_of_the_policy(
+    tmp_path: Path, policy: Any, windows: tuple[schedule.Window, ...]
+) -> None:
+    (told,) = checked(tmp_path, policy, "windows", "--for", "12h")["policies"]
     assert [
         schedule.Window(datetime.fromisoformat(one["start"]), datetime.fromisoformat(one["end"]))
         for one in told["occurrences"]
-    ] == list(schedule.WINDOWS)
-    assert all(is_open(manifests.policy(), window.start) for window in schedule.WINDOWS)
+    ] == list(windows)
+    assert all(is_open(policy, window.start) for window in windows)
 
 
 def test_every_deadline_comes_soon_after_the_second_window() -> None:
