@@ -32,6 +32,10 @@ class RelatedNotSyncedError(ClusterError):
         super().__init__("related informer not synced yet")
 
 
+class ParentConflictError(ClusterError):
+    """The parent has changed since the sync read it. The sync is repeated later, without an Event."""
+
+
 class StoppedError(ClusterError):
     """The controller was stopped while the call ran: nothing of it may be applied or told."""
 

@@ -57,8 +57,7 @@ class Decorator(SyncLoop):
         resource = discovery.by_kind(key.api_version, key.kind)
         outcome = update_parent(api, resource, parent, answer)
         if outcome == "stopped":
-            # The newer parent is an event that queues it again; this answer is void.
-            _log.info("%s %s: changed or gone meanwhile, stopped", name, key.shown)
+            _log.info("%s %s: gone meanwhile, stopped", name, key.shown)
             return
         if is_terminating(parent):
             # Without a finalize hook its attachments are the garbage collector's.

@@ -82,6 +82,7 @@ class Parents:
             and generation_of(old) == generation_of(new)
             and labels_of(old) == labels_of(new)
             and annotations_of(old) == annotations_of(new)
+            and old["metadata"].get("ownerReferences") == new["metadata"].get("ownerReferences")
             and not is_terminating(new)
         )
 

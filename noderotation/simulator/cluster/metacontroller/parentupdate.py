@@ -1,13 +1,13 @@
 """Writing an answer's labels, annotations and status to the parent.
 
 Owns that step of a sync: one update with the resourceVersion of the cache, only if something
-changes; a conflict, or a parent that is gone, ends the pass without an error.
+changes. A conflict, or a parent that is gone, ends the sync before the attachments.
 """
 
 import copy
 from typing import TYPE_CHECKING, Literal
 
-from noderotation.simulator.cluster.errors import ApiError, ClusterError
+from noderotation.simulator.cluster.errors import ApiError, ClusterError, ParentConflictError
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -30,10 +30,9 @@ def changed(current: dict[str, str], changes: dict[str, str | None]) -> dict[str
 
 
 def update_parent(api: ApiClient, resource: Resource, parent: Obj, answer: SyncAnswer) -> Outcome:
-    """Bring a parent to what an answer says; "stopped" means that the pass ends here.
+    """Bring a parent to what an answer says; "stopped" means that the parent is gone.
 
-    Raises ClusterError when the API server refuses the update for another reason than a
-    conflict or a parent that is gone.
+    Raises ParentConflictError if the parent has changed, and ClusterError for any other refusal.
     """
     labels = changed(labels_of(parent), answer.labels)
     annotations = changed(annotations_of(parent), answer.annotations)
@@ -52,8 +51,10 @@ def update_parent(api: ApiClient, resource: Resource, parent: Obj, answer: SyncA
             updated["metadata"]["resourceVersion"] = stored["metadata"]["resourceVersion"]
         api.update(resource, updated)
     except ApiError as error:
-        if error.is_conflict or error.is_not_found:
+        if error.is_not_found:
             return "stopped"
         subject = f"{resource.kind} {namespace_of(parent)}/{name_of(parent)}"
+        if error.is_conflict:
+            raise ParentConflictError(f"parent changed before update: {subject}") from error
         raise ClusterError(f"can't update {subject}: {error}") from error
     return "updated"

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from noderotation.simulator.cluster.errors import (
     ClusterError,
     HookCallError,
+    ParentConflictError,
     RelatedNotSyncedError,
     StoppedError,
     TooManyRequestsError,
@@ -104,7 +105,8 @@ class SyncLoop(ABC):
         if self._related is None or is_same_version(old, new):
             return
         states = [state for state in (old, new) if state is not None]
-        for parent in self._related.parents_woken_by(states, self._parents.all()):
+        selected = [each for each in self._parents.all() if self._parents.selects(each)]
+        for parent in self._related.parents_woken_by(states, selected):
             self._enqueue(parent)
 
     def _enqueue(self, parent: Obj) -> None:
@@ -120,7 +122,7 @@ class SyncLoop(ABC):
         except TooManyRequestsError as error:
             _log.info("%s %s: %s", self.spec.name, key.shown, error)
             self.queue.add_after(key, error.after_seconds)
-        except RelatedNotSyncedError, StoppedError:
+        except ParentConflictError, RelatedNotSyncedError, StoppedError:
             self.queue.add_rate_limited(key)
         except ClusterError as error:
             _log.warning("%s %s: failed to sync: %s", self.spec.name, key.shown, error)
@@ -136,7 +138,7 @@ class SyncLoop(ABC):
             return
         try:
             self._sync_parent(key, parent)
-        except TooManyRequestsError, RelatedNotSyncedError, StoppedError:
+        except TooManyRequestsError, ParentConflictError, RelatedNotSyncedError, StoppedError:
             raise
         except ClusterError as error:
             self._context.recorder.warn(parent, "SyncError", f"Sync error: {error}")

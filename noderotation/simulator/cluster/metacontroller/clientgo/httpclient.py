@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 _HEADERS: Final = {
     # The part before the slash becomes the field manager of what we write.
-    "User-Agent": "metacontroller/v4.17.2 (simulator)",
+    "User-Agent": "metacontroller/v4.22.8 (simulator)",
     "Accept": "application/json",
     "Accept-Encoding": "identity",
 }

@@ -71,7 +71,7 @@ def test_a_resync_that_was_asked_for_is_never_cancelled(later: Obj) -> None:
 
 def test_the_resync_is_scheduled_before_the_update_of_the_parent_can_stop_the_pass() -> None:
     world = world_with({"resyncAfterSeconds": 7, "annotations": {"a": "1"}}, {})
-    world.sync_hook.meanwhile = lambda: world.api.put(pool(annotations={"z": "z"}))
+    world.sync_hook.meanwhile = lambda: world.api.take_away(pool())
     world.deliver()
     world.step()
     assert world.engine.queue.next_due() == 7
@@ -147,7 +147,7 @@ def test_events_do_not_wait_for_the_backoff() -> None:
         assert world.settle() == 1
 
 
-def test_a_silent_stop_at_a_conflict_counts_as_success() -> None:
+def test_a_conflict_on_the_parent_lengthens_the_backoff_without_an_event() -> None:
     world = world_with(Reply(500, b""), {"annotations": {"a": "1"}}, Reply(500, b""))
     world.settle()
     world.sync_hook.meanwhile = lambda: world.api.put(pool(annotations={"z": "z"}))
@@ -155,7 +155,10 @@ def test_a_silent_stop_at_a_conflict_counts_as_success() -> None:
     world.step()
     world.sync_hook.meanwhile = None
     world.settle()
-    assert world.engine.queue.next_due() == pytest.approx(1.005)
+    assert world.engine.queue.next_due() == pytest.approx(1.01)
+    assert [("status code: 500" in text, times) for _, text, times in world.warnings()] == [
+        (True, 2)
+    ]
 
 
 @pytest.mark.parametrize(

@@ -156,6 +156,16 @@ def test_a_related_event_asks_the_customize_hook_of_parents_that_have_no_answer_
     assert len(world.customize_hook.requests) == asked + 1
 
 
+def test_a_related_event_does_not_ask_the_customize_hook_of_an_unselected_parent() -> None:
+    runs = controller(resources=[POOL_RULE | {"labelSelector": {"matchLabels": {"a": "1"}}}])
+    parents = pool(labels={"a": "1"}), pool("unselected")
+    world = World(*parents, runs=runs, customize=FakeHook(NODES_OF_POOL))
+    world.settle_with_related()
+    world.api.put(node("n", pool="p"))
+    world.settle()
+    assert {each["parent"]["metadata"]["name"] for each in world.customize_hook.requests} == {"p"}
+
+
 def test_a_customize_hook_that_fails_during_a_related_event_wakes_nobody() -> None:
     world = at_rest()
     world.seconds += 1200
@@ -218,6 +228,7 @@ def test_a_parent_that_stops_matching_before_its_sync_is_not_synced() -> None:
         pytest.param({"metadata": {"name": "p", "labels": {"a": "1"}}}, 1, id="labels"),
         pytest.param({"metadata": {"name": "p", "annotations": {"a": "1"}}}, 1, id="annotations"),
         pytest.param({"metadata": {"name": "p", "generation": 2}}, 1, id="generation"),
+        pytest.param({"metadata": {"name": "p", "ownerReferences": [{"uid": "u"}]}}, 1, id="owner"),
         pytest.param(
             {"metadata": {"name": "p", "deletionTimestamp": "2026-01-01T00:00:00Z"}},
             1,

@@ -78,7 +78,8 @@ def test_a_conflict_on_the_parent_stops_silently_before_the_attachments() -> Non
     assert world.step()
     assert world.api.writes == [UPDATE]
     assert (world.api.names("pods"), world.warnings()) == ([], [])
-    assert not world.step(), "no retry of its own: only the newer parent's event brings the next"
+    assert not world.step()
+    assert world.engine.queue.next_due() == pytest.approx(0.005)
 
 
 def test_after_a_conflict_the_newer_parent_is_synced_and_then_the_attachments_come() -> None:
