@@ -1,7 +1,7 @@
 """Upgrades from the previous release while nodes are being rotated and a NodePool is halted.
 
-The previous release comes from git. Its CRDs and permissions need a control plane of their own, so only
-``make e2e-upgrade`` collects this file.
+The policies follow the changelog's steps for keeping the old behaviour. The previous release comes from git.
+Its CRDs and permissions need a control plane of their own, so only ``make e2e-upgrade`` collects this file.
 """
 
 import os
@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 import pytest
+import requests
 
 from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import parse_nodepool
@@ -19,6 +20,7 @@ from noderotation.doctor.report import EXIT_INCOMPLETE
 from noderotation.simulator.verdict.lifecycle import all_replaced
 from noderotation.simulator.verdict.queries import anchors, has_condition
 from tests.support.checkout import PREVIOUS_RELEASE, ROOT
+from tests.support.compatibility.upgrade_note import AFTER_THE_UPGRADE, BEFORE_THE_UPGRADE
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.history import Recorder
 from tests.support.real.e2e.installation import Installation, command, python_path
@@ -29,8 +31,11 @@ from tests.support.real.shipped.following import NOON, zone_at
 from tests.support.scenarios.apps import RACES, begin_apps
 from tests.support.scenarios.driver import RotationDriver, begin
 from tests.support.scenarios.faults import PROBED_POD, set_image
+from tests.support.scenarios.managed_budgets import DEFAULT
 from tests.support.scenarios.manifests import Shape, lodgers, node_class, node_pool
-from tests.support.scenarios.policies import SAFETY
+from tests.support.scenarios.policies import SAFETY, policy
+from tests.support.scenarios.stage import Object
+from tests.support.seed_settings import surge_only
 
 SUGGESTED: Final = "suggested-pool"
 
@@ -58,6 +63,7 @@ def test_rotations_continue_and_a_halt_stays(
 ) -> None:
     installation.allow_evictions()
     installation.allow_patches()
+    installation.allow_detaching()
     with HookServer(plane, installation) as server, visibly_running(plane):
         _apply_suggestion_of_release(plane, installation)
         stages = [
@@ -71,6 +77,8 @@ def test_rotations_continue_and_a_halt_stays(
             assert (installation.release / "hooks/sync/__pycache__").is_dir(), (
                 "the previous release has run so far"
             )
+            with pytest.raises(requests.HTTPError, match="422"):
+                halted.amend(**AFTER_THE_UPGRADE)
             server.kill()
             assert [len(anchors(one.world.pool())) for one in (draining, surging)] == [1, 2]
 
@@ -79,6 +87,8 @@ def test_rotations_continue_and_a_halt_stays(
             history.expect_a_gap()
             plane.api.apply_objects(*installation.manifests())
             server.start()
+            for driver in (halted, draining, surging):
+                driver.amend(**AFTER_THE_UPGRADE)
 
             draining.world.require_available(draining.world.size - 1)
             surging.world.register_after("0s")
@@ -96,7 +106,7 @@ def test_rotations_continue_and_a_halt_stays(
             first, repaired, last = (one.claim for one in halted.rotations())
             assert (repaired, sorted([first, last])) == (broken, halted.originals)
 
-        _assert_only_the_weekly_pause_is_gone(plane, history)
+        _assert_drift_has_stayed_blocked(plane, history)
 
 
 def _disruption(plane: ControlPlane) -> Disruption:
@@ -132,17 +142,17 @@ def _apply_suggestion_of_release(plane: ControlPlane, installation: Installation
     plane.api.apply_objects(node_class(SUGGESTED), pool, lodgers(SUGGESTED, "web", "1"))
     World(plane.api, SUGGESTED).await_lodgers("web")
     _suggest(plane, installation)
-    assert _purposes(plane) == ["drift", "windows"]
+    assert _purposes(plane) == ["drift"]
     plane.api.patch(
         "NodePool", SUGGESTED, {"spec": {"template": {"metadata": {"labels": {"a": "b"}}}}}
     )
 
 
-def _assert_only_the_weekly_pause_is_gone(plane: ControlPlane, history: Recorder) -> None:
+def _assert_drift_has_stayed_blocked(plane: ControlPlane, history: Recorder) -> None:
     world = World(plane.api, SUGGESTED)
     (claim,) = world.claims()
     assert has_condition(world.claim(claim), "Drifted")
-    assert _disruption(plane).of_user == ({"nodes": "10%"},)
+    assert _disruption(plane).of_user == (DEFAULT,)
     # The other NodePools have rotated nodes within the last hour.
     assert _purposes(plane) == ["drift", "pause"]
     history.catch_up("NodePool", fields=f"metadata.name={SUGGESTED}")
@@ -151,11 +161,19 @@ def _assert_only_the_weekly_pause_is_gone(plane: ControlPlane, history: Recorder
     assert all(held[held.index(True) :]), "drift was never unblocked"
 
 
+def _govern(driver: RotationDriver, surge: Object | None = None, **spec: object) -> None:
+    """Apply a policy as the previous release stores it, and take the first step of the upgrade note."""
+    manifest = policy(driver.pool, surge=surge, **spec)
+    del manifest["spec"]["drift"]
+    manifest["spec"] = surge_only(manifest["spec"], BEFORE_THE_UPGRADE)
+    driver.stage.api.apply_objects(manifest)
+
+
 def _halt(stage: RealStage) -> RotationDriver:
     """Return a NodePool that a bad image has halted after one rotation."""
     driver = begin_apps(stage, (1, 1), Shape(grace="2m", pod_annotations=PROBED_POD))
     set_image(driver.world, "never")
-    driver.govern(safety=SAFETY | {"recoveryTimeout": "20s"})
+    _govern(driver, safety=SAFETY | {"recoveryTimeout": "20s"})
     driver.ask()
     first = driver.anchor()
     driver.reported("RotationHalted", driver.pool)
@@ -166,7 +184,7 @@ def _halt(stage: RealStage) -> RotationDriver:
 def _drain(stage: RealStage) -> RotationDriver:
     """Return a NodePool whose first drain waits for a PodDisruptionBudget."""
     driver = begin(stage)
-    driver.govern()
+    _govern(driver)
     with stage.intercept(driver.deletion(before=lambda _: driver.world.block_drains())):
         driver.ask()
         driver.deleted()
@@ -178,7 +196,7 @@ def _surge(stage: RealStage) -> RotationDriver:
     """Return a NodePool in which two lanes wait for their new nodes, and a third node waits for a lane."""
     driver = begin_apps(stage, (1, 1, 1))
     driver.world.register_after("15s")
-    driver.govern({"parallelism": 2})
+    _govern(driver, {"parallelism": 2})
     driver.ask()
     stage.wait_until("two nodes are launched", lambda: len(driver.world.claims()) == 5)
     driver.freeze()

@@ -19,9 +19,12 @@ from noderotation.simulator.cluster.objects import (
     uid_of,
 )
 from tests.support.compatibility import releases
-from tests.support.compatibility.clusters import Cluster, read
+from tests.support.compatibility.clusters import Cluster, merged, read
 from tests.support.compatibility.marks import PREFIX
 from tests.support.compatibility.restored import Restored, is_serving, restored
+from tests.support.compatibility.rotations import POLICIES
+from tests.support.compatibility.upgrade_note import AFTER_THE_UPGRADE, BEFORE_THE_UPGRADE
+from tests.support.seed_settings import surge_only
 
 pytestmark = pytest.mark.long
 
@@ -114,3 +117,22 @@ def test_a_week_of_drift_forces_no_pod_in_the_first_night(stored: Cluster) -> No
             (uid_of(protected), True)
         ]
         assert _drifted_nodes(cluster) == _nodes_of([protected])
+
+
+@each("only windows")
+def test_the_upgrade_note_keeps_the_old_behaviour(stored: Cluster) -> None:
+    ((name, policy),) = stored.objects[POLICIES].items()
+    prepared = merged(stored.objects, {POLICIES: {name: {"spec": BEFORE_THE_UPGRADE}}})
+    with restored(Cluster(stored.now, prepared)) as cluster:
+        budgets = cluster.api.get("NodePool", name)["spec"]["disruption"]["budgets"]
+        drifted = _drifted_nodes(cluster)
+        # The window opens before the user has taken the last step.
+        cluster.run_for(minutes=60)
+        cluster.api.patch("RotationPolicy", name, {"spec": AFTER_THE_UPGRADE})
+        cluster.run_for(minutes=60)
+        assert (len(drifted), _drifted_nodes(cluster)) == (2, drifted)
+        assert "RotationStarted" not in cluster.reasons()
+        kept = cluster.api.get("NodePool", name)["spec"]["disruption"]["budgets"]
+        assert [each["nodes"] for each in kept] == [each["nodes"] for each in budgets]
+        # With these settings, the other tests compare each stored rotation with its recorded course.
+        assert cluster.api.get("RotationPolicy", name)["spec"] == surge_only(policy["spec"])
