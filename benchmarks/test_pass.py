@@ -181,7 +181,7 @@ SCENES = {
 """Recorded step, ageThreshold, and what the answer holds: a stop or an error costs little, too."""
 
 SUGGESTED = {
-    "suggested, even ages": (timedelta(days=25), timedelta(minutes=35)),
+    "suggested, even ages": (timedelta(days=22), timedelta(minutes=31)),
     "suggested, one age": (timedelta(days=2), timedelta(seconds=2)),
 }
 """The arguments of :func:`suggested_scene`. Nodes of one age need a plan for their early rotations."""
