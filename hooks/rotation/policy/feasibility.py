@@ -47,7 +47,7 @@ def fatal_findings_of_policy(policy: Policy) -> Iterator[Finding]:
         yield fatal(
             Code.OVERRIDE_NON_POSITIVE,
             f"ageThreshold is {format_human_duration(policy.age_threshold)}, but must be greater "
-            "than zero. Set ageThreshold to a positive duration, or to auto.",
+            "than zero. Set ageThreshold to a positive duration, or remove it.",
             "spec.ageThreshold",
         )
 
@@ -121,7 +121,7 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
         yield warning(
             Code.PRE_PULL_INEFFECTIVE,
             "prePull has no effect with strategy: Recreate, because no new node exists before the "
-            "drain. Set prePull.enabled to false, or use strategy: Surge.",
+            "drain. Set prePull.enabled to false, or use the default strategy.",
         )
     elif policy.pre_pull is not None and policy.pre_pull.required and policy.fallback:
         yield warning(
@@ -135,7 +135,7 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
             Code.DEREGISTRATION_INEFFECTIVE,
             f"surge.deregistrationDelay ({format_human_duration(policy.deregistration_delay)}) has no "
             "effect with strategy: Recreate, because the wait begins when a successor is "
-            "ready. Remove the field, or use strategy: Surge.",
+            "ready. Remove the field, or use the default strategy.",
         )
     elif policy.deregistration_delay > timedelta(hours=1):
         yield warning(
@@ -150,7 +150,7 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
             Code.ZONE_NOT_REPLICATED,
             f"surge.matchNodeRequirements.required does not list {names.ZONE_LABEL}. A Pod keeps "
             "its zone only for a PersistentVolume, a topology spread or an affinity, and cannot go "
-            "back if it fails in another zone. Add that label, or set strategy: MoveFirst.",
+            "back if it fails in another zone. Add that label, or use the default strategy.",
         )
 
 

@@ -17,7 +17,7 @@ from hooks.rotation.model.durations import ZERO, format_human_duration, format_t
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.backlog import Backlog
 from hooks.rotation.policy.capacity import Demand
-from hooks.rotation.policy.schedule import Schedule, multiply_duration
+from hooks.rotation.policy.schedule import Schedule, age_before_reserve, multiply_duration
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import DAY
 
@@ -51,6 +51,7 @@ def _check_average_rate(timetable: Timetable, claims: tuple[Claim, ...]) -> Iter
     age = timetable.schedule.age_threshold
     if schedule.windows_in_life and not schedule.continuous:
         age = schedule.period * max(1, schedule.windows_in_life - policy.chances + 1)
+        age = min(age, age_before_reserve(policy, schedule.expire_after or age) + schedule.period)
     if schedule.max_age_threshold is not None:
         # A node lives until its last window before maxAge, and at least until the next window.
         limited = max(schedule.max_age_threshold, schedule.stretch)

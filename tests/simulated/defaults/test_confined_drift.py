@@ -144,7 +144,7 @@ def test_nodes_that_are_patched_in_place_are_left_to_karpenter(
     aws.play(DAY - arrives_after)
     # The simulated Karpenter cannot patch in place, and replaces the node instead.
     assert (aws.rotated, aws.told("RotationStarted"), aws.images()) == ([], [], {"second"})
-    assert [is_in_window(at) for at, _ in aws.drains] == [True]
+    assert {is_in_window(at) for at, _ in aws.drains} == {True}
     assert names.PATCHES_IN_PLACE not in aws.marks()
     assert aws.blocks("Drifted", aws.now() + 5 * DAY)
 

@@ -36,6 +36,7 @@ def test_a_pod_is_forced_after_five_days(stage: WindowsOnly) -> None:
     assert_forced_only_after_five_days(stage, claims)
 
 
+@pytest.mark.slow_except("for good")
 @pytest.mark.parametrize(
     "budget",
     [
@@ -44,6 +45,7 @@ def test_a_pod_is_forced_after_five_days(stage: WindowsOnly) -> None:
             STOP_ALL | {"reasons": ["Underutilized", "Empty", "Drifted"]}, id="by reasons"
         ),
         pytest.param(STOP_ALL | {"schedule": "0 0 1 * *", "duration": "744h"}, id="dated"),
+        pytest.param(STOP_ALL | {"schedule": "@daily", "duration": "24h"}, id="without a gap"),
     ],
 )
 def test_nothing_is_forced_while_the_user_stops_karpenter(

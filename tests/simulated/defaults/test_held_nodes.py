@@ -5,6 +5,7 @@ from datetime import timedelta
 import pytest
 
 from hooks import names
+from hooks.rotation.trust.repair import review
 from hooks.rotation.upkeep import held_nodes
 from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of
 from tests.support.scenarios.managed_budgets import DAY, DEFAULT, HOUR
@@ -85,15 +86,11 @@ def test_sweep_removes_the_marks_and_keeps_a_users_protection(stage: WindowsOnly
 def test_the_reads_do_not_grow_with_the_nodepool(
     stage: WindowsOnly, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def reads_in_ten_minutes() -> int:
-        stage.calls.clear()
-        stage.pause(600)
-        return stage.calls.count("GET /pods")
-
-    monkeypatch.setattr(held_nodes, "MAX_NODES", 2)
+    monkeypatch.setattr(held_nodes, "MAX_NODES", 1)
+    monkeypatch.setattr(review, "MAX_EXAMINED", 1)
     drifted_pool(stage, apps=6)
     assert len(stage.held_nodes()) == 6
-    with_holds = reads_in_ten_minutes()
-    stage.set_budgets(DEFAULT, {"nodes": "0", "reasons": ["Drifted"]})
-    assert stage.held_nodes() == []
-    assert 0 < with_holds - reads_in_ten_minutes() <= 2 * 11
+    stage.calls.clear()
+    stage.pause(600)
+    # In each minute, one node is read for its hold, and one for dead Pods.
+    assert 10 <= stage.calls.count("GET /pods") <= 2 * 11

@@ -7,7 +7,7 @@ import pytest
 from hooks import names
 from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
-from tests.support.scenarios.managed_budgets import DAY, HOUR
+from tests.support.scenarios.managed_budgets import DAY, EVENING, HOUR
 from tests.support.scenarios.stage import Object
 from tests.support.scenarios.windows_only import WindowsOnly, is_in_window
 
@@ -27,11 +27,11 @@ NO_PODS: Object = {
 }
 
 
-def one_app(stage: WindowsOnly) -> set[str]:
+def one_app(stage: WindowsOnly, end: str = "23:00") -> set[str]:
     """Create an app that may run in any NodePool, and return the names of its NodeClaims."""
     stage.create_pool()
     stage.deploy("web", nodeSelector={})
-    stage.write_policy()
+    stage.write_policy(maintenanceWindows=[EVENING | {"end": end}])
     return stage.claims()
 
 
@@ -72,10 +72,11 @@ def test_a_move_begins_if_the_placeholder_lacks_only_its_image(stage: WindowsOnl
 def test_failed_attempts_never_hand_a_bad_image_to_karpenter(
     stage: WindowsOnly, key: str, value: str
 ) -> None:
-    claims = one_app(stage)
+    claims = one_app(stage, end="20:10")
     stage.mark_new_nodes(key, value)
     stage.release_image()
-    stage.play(14 * DAY)
+    stage.play(7 * DAY)
+    assert names.NO_SUCCESSOR not in stage.marks()
     assert stage.blocks("Drifted", stage.now() + 5 * DAY)
     assert claims <= stage.claims()
     assert stage.outage == timedelta(0)
@@ -112,7 +113,7 @@ def test_a_fix_during_the_page_keeps_the_block(stage: WindowsOnly) -> None:
 def test_karpenter_patches_the_nodes_if_admission_refuses_the_placeholder(
     stage: WindowsOnly,
 ) -> None:
-    one_app(stage)
+    one_app(stage, end="20:10")
     stage.api.apply_objects(NO_PODS)
     stage.release_image()
     stage.play(6 * DAY)

@@ -60,7 +60,6 @@ def deletes(stage: Pools) -> int:
         pytest.param(None, {}, {}, id="defaults"),
         pytest.param(Shape(grace=None), {}, {}, id="no grace period"),
         pytest.param(None, {"cordon": "AtOnce"}, {}, id="AtOnce"),
-        pytest.param(None, {}, {"workloadChecks": "Warn"}, id="Warn"),
         pytest.param(
             Shape(grace="2m", lifetime="40m"), {}, {"onLastChance": "Rotate"}, id="last chance"
         ),
@@ -135,7 +134,7 @@ def test_recreate_deletes_a_primary_only_if_the_user_vouches_for_its_operator(
 
 @pytest.mark.parametrize(
     ("lifetime", "safety"),
-    [("720h", {"workloadChecks": "Warn"}), ("40m", {"onLastChance": "Rotate"})],
+    [("720h", {}), ("40m", {"onLastChance": "Rotate"})],
     ids=["Warn", "Rotate"],
 )
 def test_a_primary_whose_only_replica_is_missing_is_not_forced(

@@ -119,17 +119,19 @@ class WindowsOnly(Managed):
         return partial(self.cluster.store.listeners.remove, listen)
 
     def play(self, span: timedelta) -> None:
-        """Let the time pass, with a sync every ten minutes in the windows, and rarely by day."""
+        """Let the time pass, with few syncs while no rotation runs, but one at each end of a window."""
         end = self.now() + span
         while self.now() < end:
             if not self.cluster.step():
-                now = self.now()
-                next_hour = now.replace(minute=0, second=0, microsecond=0) + HOUR
-                is_busy = any(key.endswith("/active-rotation") for key in self.marks())
-                step = timedelta(minutes=1 if is_busy else 10)
-                by_day = not is_busy and not is_in_window(now)
-                self.cluster.jump(end, next_hour if by_day else min(now + step, next_hour))
+                self.cluster.jump(end, self._next_sync())
         self.pause(1)
+
+    def _next_sync(self) -> datetime:
+        now = self.now()
+        if names.ACTIVE_ROTATION in self.marks():
+            return now + timedelta(minutes=2)
+        hours = (now.replace(minute=0, second=0, microsecond=0) + n * HOUR for n in range(1, 24))
+        return next(at for at in hours if at.hour in {8, 20, 21, 22, 23})
 
     def images(self) -> set[str]:
         return {claim["status"]["imageID"] for claim in self.api.find("NodeClaim")}

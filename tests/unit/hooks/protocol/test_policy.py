@@ -58,7 +58,6 @@ def test_the_two_required_fields_are_enough() -> None:
         preferred=(),
         fallback=False,
         safety=Safety(
-            enforce=True,
             on_last_chance=OnLastChance.AUTO,
             recovery_timeout=timedelta(minutes=15),
             canary_soak=timedelta(minutes=5),
@@ -135,7 +134,6 @@ def test_every_field_is_read() -> None:
         pre_pull=PrePull(timedelta(minutes=7), required=True, secrets=("registry.example.com",)),
         jobs=Jobs(timedelta(hours=2), Selector((("spark-role", "executor"),)), 25),
         safety=Safety(
-            enforce=False,
             on_last_chance=OnLastChance.EXPIRE,
             recovery_timeout=timedelta(minutes=45),
             canary_soak=timedelta(0),

@@ -1,7 +1,6 @@
 """Tests when the Pods that earlier rotations moved stop the next drain, and when they halt the NodePool."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -100,12 +99,10 @@ def test_a_first_crash_stops_all_drains_and_is_quoted() -> None:
     assert "In Pod shop/db-0, container app last terminated with OOMKilled." in blocker.detail
 
 
-def test_the_trial_of_a_halt_and_a_policy_that_only_warns_do_not_wait() -> None:
+def test_the_trial_of_a_halt_does_not_wait() -> None:
     reader = reader_of(crashed("db-0", restarts=1))
     halted = watching(failures=FailedRotations(1, NOW, rotation()))
-    warns = replace(DEFAULT_POLICY, safety=Safety(enforce=False))
     assert blocker_of_any_drain(DEFAULT_POLICY, reader, halted, NOW) is None
-    assert blocker_of_any_drain(warns, reader, watching(), NOW) is None
 
 
 def test_several_unexplained_failures_stop_all_drains_only_for_the_rest_of_the_window() -> None:

@@ -241,7 +241,6 @@ def test_the_policy_decides_what_blocks_on_the_last_chance(reason: Reason) -> No
     assert blocks(rotate, last_chance=True) is (reason is Reason.JOB_PROTECTED)
     assert blocks(Safety(on_last_chance=OnLastChance.EXPIRE), last_chance=True)
     assert blocks(Safety(), last_chance=True)
-    assert blocks(Safety(enforce=False), last_chance=False) is (reason is Reason.JOB_RUNNING)
 
 
 @pytest.mark.parametrize(("recovered", "blocked"), [(False, True), (True, False)])

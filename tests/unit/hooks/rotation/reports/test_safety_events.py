@@ -16,9 +16,7 @@ POOL = Pool(name="api", uid="api")
 def test_the_warnings_of_a_last_chance_name_each_of_250_pods() -> None:
     details = [f"Pod shop/db-{n} has karpenter.sh/do-not-disrupt" for n in range(250)]
     hazards = [Hazard(Reason.POD_PROTECTED, detail) for detail in details]
-    events = list(
-        forced_drain_events(DEFAULT_POLICY, POOL, claim("old"), hazards, NOW, enforced=True)
-    )
+    events = list(forced_drain_events(DEFAULT_POLICY, POOL, claim("old"), hazards, NOW))
     advice = ". Check that the affected workloads recover after the drain."
     assert all(event.note.endswith(advice) for event in events)
     parts = [

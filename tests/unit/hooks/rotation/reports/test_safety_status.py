@@ -47,9 +47,8 @@ def test_a_halt_is_described_in_its_own_condition_and_leaves_the_policy_ready() 
     ]
 
 
-@pytest.mark.parametrize("safety", [Safety(failure_threshold=2), Safety(enforce=False)])
-def test_a_failure_that_does_not_halt_the_pool_adds_no_condition(safety: Safety) -> None:
-    shown = status(HALTED, policy=replace(POLICY, safety=safety))
+def test_a_failure_that_does_not_halt_the_pool_adds_no_condition() -> None:
+    shown = status(HALTED, policy=replace(POLICY, safety=Safety(failure_threshold=2)))
     assert (shown.halted, shown.held_by, shown.pools[0].halted) == (None, (), False)
 
 
@@ -115,9 +114,8 @@ def test_a_drift_loop_is_shown_but_does_not_block_rotations_for_age() -> None:
     assert not status(probing, policy=for_drift).pools[0].drift_loop
 
 
-def test_an_invalid_record_blocks_the_pool_unless_the_policy_only_warns() -> None:
+def test_an_invalid_record_blocks_the_pool() -> None:
     pool = replace(POOL, invalid_records=(("noderotation.io/verifying", "{"),))
-    assert status(pool, policy=replace(POLICY, safety=Safety(enforce=False))).held_by == ()
     shown = status(pool)
     assert shown.held_by == ("invalidRecord",)
     assert "the NodePool's annotation noderotation.io/verifying is invalid" in shown.ready.message
