@@ -9,7 +9,6 @@ from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from itertools import pairwise
 from typing import Final, NamedTuple
 
 from hooks.rotation.policy.windows import HORIZON, Windows, occurrences
@@ -62,16 +61,6 @@ def missing_pauses(
     while len(pauses := _combine(spans)) > max(limit, 1):
         spans = _close_shortest_gap(spans)
     return pauses
-
-
-def pauses_between(windows: Windows, early: timedelta, now: datetime) -> tuple[Pause, ...]:
-    """Return pauses that last from ``early`` before the end of each window to the next, in every season."""
-    gaps = []
-    for one, later in pairwise(occurrences(windows, now, now + HORIZON)):
-        start = (one.end - early - _A_MONDAY) // _MINUTE
-        gaps.append(_Span(start, (later.start - _A_MONDAY) // _MINUTE - start))
-    closed = _minutes_of(gaps)
-    return (ALWAYS,) if len(closed) == WEEK_MINUTES else _combine(_runs(closed))
 
 
 def paused_time(pauses: Iterable[Pause]) -> timedelta:

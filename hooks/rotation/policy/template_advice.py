@@ -16,7 +16,4 @@ def with_template_warning(advice: str, pool: Pool) -> str:
         return advice
     if pool.drift_is_held:
         return f"{advice} A template change drifts every node."
-    return (
-        f"{advice} A template change drifts every node, so first block Karpenter's drift with"
-        " rotateDrifted and manageBudgets."
-    )
+    return f"{advice} A template change drifts every node, so first block Karpenter's drift."

@@ -147,6 +147,8 @@ class ControlPlane:
                 f"--secure-port={urlsplit(self.url).port}",
                 f"--bind-address={self._address}",
                 f"--advertise-address={self._address}",
+                # The Service `kubernetes` can have no endpoint on loopback.
+                *(["--endpoint-reconciler-type=none"] if self._address == "127.0.0.1" else []),
                 f"--cert-dir={known.certificates}",
                 f"--token-auth-file={known.users_file()}",
                 f"--service-account-key-file={known.service_account_key}",
