@@ -2,4 +2,4 @@ module noderotation.io/e2e/cert-manager
 
 go 1.27.0
 
-require github.com/cert-manager/cert-manager v1.20.3 // indirect
+require github.com/cert-manager/cert-manager v1.22.0 // indirect
