@@ -14,7 +14,8 @@ from tests.support.forecast import overlays
 from tests.support.forecast.drift import said
 from tests.support.forecast.dumps import Object, node, policy, pool
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.scenarios.managed_budgets import DAY, STORED_REASONS, Managed
+from tests.support.objects.stored_budgets import STORED_REASONS
+from tests.support.scenarios.managed_budgets import DAY, Managed
 from tests.support.scenarios.ownership import EVERYTHING, owned
 
 pytestmark = pytest.mark.long

@@ -9,14 +9,13 @@ from hooks import names
 from hooks.cluster import transport
 from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.karpenter.disruption.budgets import allowed
+from tests.support.objects.stored_budgets import stored_budget
 from tests.support.scenarios.hard_pools import WithCommands
 from tests.support.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.support.scenarios.stage import Object, Ran
 
-STORED_REASONS: Object = {"reasons": ["Empty", "Drifted", "Underutilized"]}
-"""What the API server adds to a budget that lists no reasons, since Karpenter 1.16."""
-DEFAULT: Object = {"nodes": "10%"} | STORED_REASONS
+DEFAULT: Object = stored_budget("10%")
 HOUR = timedelta(hours=1)
 DAY = 24 * HOUR
 EVENING: Object = ALWAYS_OPEN | {"start": "20:00", "end": "23:00"}
@@ -106,8 +105,8 @@ class Managed(WithCommands):
         return self.command_at_once("status", *arguments, f"--at={stamp(self.now())}")
 
 
-OWN: Object = {"nodes": "20%"} | STORED_REASONS
-STOP_ALL: Object = {"nodes": "0"} | STORED_REASONS
+OWN: Object = stored_budget("20%")
+STOP_ALL: Object = stored_budget("0")
 
 
 def rotate_now(stage: Managed, name: str = "pa") -> None:

@@ -15,7 +15,7 @@ from tests.support.forecast.advice import said
 from tests.support.forecast.dumps import Object, minimal, pool
 from tests.support.forecast.suggestions import nodes
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.scenarios.managed_budgets import STOP_ALL
+from tests.support.objects.stored_budgets import stored_budget
 
 pytestmark = pytest.mark.long
 
@@ -50,9 +50,12 @@ def test_flags_that_are_not_given_keep_the_policys_values(cluster: Installed, ru
 
 
 def test_a_temporary_stop_does_not_pass_for_protection(cluster: Installed, run: Run) -> None:
-    put(cluster.server, merged(ordinary(), {"spec": {"disruption": {"budgets": [STOP_ALL]}}}))
+    put(
+        cluster.server,
+        merged(ordinary(), {"spec": {"disruption": {"budgets": [stored_budget("0")]}}}),
+    )
     assert run(*APPLY, "--yes").exit_code == 0
-    assert cluster.budgets_of_user() == [STOP_ALL]
+    assert cluster.budgets_of_user() == [stored_budget("0")]
     assert cluster.managed().keys() == {"drift"}
 
 

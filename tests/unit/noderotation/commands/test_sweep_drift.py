@@ -19,8 +19,8 @@ from tests.support.forecast.dumps import NOW, Object, node, ours, pool
 from tests.support.forecast.dumps import run as on_dump
 from tests.support.forecast.random_fleets import follow
 from tests.support.hook_calls.mergepatch import merged
+from tests.support.objects.stored_budgets import stored_budget
 from tests.support.repository.manifest_files import the
-from tests.support.scenarios.managed_budgets import DEFAULT, STOP_ALL
 
 UNBLOCK = ("sweep", "--unblock-drift")
 BY_DAY = {"schedule": "0 9 * * *", "duration": "8h"}
@@ -67,13 +67,13 @@ def test_it_removes_exactly_what_check_has_advised(
 def test_karpenters_default_takes_the_place_of_an_empty_list(server: StandIn, run: Run) -> None:
     put(server, with_budgets(DRIFT_BUDGET, PAUSE), with_budgets(name="web"))
     assert '+     - {nodes: "10%"}' in run(*UNBLOCK).stdout
-    assert (budgets_in(server), budgets_in(server, "web")) == ([DEFAULT], [])
+    assert (budgets_in(server), budgets_in(server, "web")) == ([stored_budget("10%")], [])
 
 
 def test_a_wider_block_stays_and_is_reported(server: StandIn, run: Run) -> None:
-    put(server, with_budgets(STOP_ALL, DRIFT_BUDGET))
+    put(server, with_budgets(stored_budget("0"), DRIFT_BUDGET))
     done = run(*UNBLOCK)
-    assert (done.exit_code, budgets_in(server)) == (3, [STOP_ALL])
+    assert (done.exit_code, budgets_in(server)) == (3, [stored_budget("0")])
     assert "Underutilized]}, which blocks drift" in done.stderr
 
 
@@ -120,7 +120,7 @@ def test_a_refusal_does_not_stop_the_other_nodepools(server: StandIn, run: Run) 
 @pytest.mark.parametrize(
     "own",
     [
-        [DRIFT_BUDGET | BY_DAY, STOP_ALL | {"schedule": "0 17 * * *", "duration": "16h"}],
+        [DRIFT_BUDGET | BY_DAY, stored_budget("0") | {"schedule": "0 17 * * *", "duration": "16h"}],
         [OWN | {"schedule": "0 25 * * *", "duration": "1h"}],
     ],
 )
