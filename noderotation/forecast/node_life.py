@@ -148,7 +148,7 @@ class NodeLife:
             and not policy.rotate_ahead
             and self._misses(policy) > self._misses_today
         ):
-            steps.append("remove rotateAhead: false")
+            steps.append("set rotateAhead to true")
         return Change(" and ".join(steps), life, 1 - self.average / life, pool)
 
     @cached_property

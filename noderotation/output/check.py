@@ -167,7 +167,7 @@ def as_short_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) 
 
 def _short_advice(report: Report, advice: Sequence[Advice]) -> str:
     """Return the advice on consolidation without its disruption budgets."""
-    text = "Consolidation can run during rotations. Remove manageBudgets: false to pause it."
+    text = "Consolidation can run during rotations. Set manageBudgets: true to pause it."
     exposed = [each.pool for each in advice if each.pool and each.pool in report.gaps]
     if not exposed:
         return text

@@ -24,6 +24,7 @@ from noderotation.simulator.cluster.karpenter.disruption.budgets import allowed,
 from tests.support.api.standin import StandIn
 from tests.support.api.things import CLAIMS, POOLS
 from tests.support.commands.running import Run
+from tests.support.seed_settings import surge_only
 
 NOW = datetime(2026, 11, 29, 22, tzinfo=UTC)
 SATURDAY = {"timezone": "UTC", "days": ["Sat"], "start": "02:00", "end": "06:00"}
@@ -50,7 +51,9 @@ def policy(*windows: Json) -> Json:
         "apiVersion": "noderotation.io/v1alpha1",
         "kind": "RotationPolicy",
         "metadata": {"name": "weekly"},
-        "spec": {"nodePoolSelector": {}, "maintenanceWindows": list(windows or [SATURDAY])},
+        "spec": surge_only(
+            {"nodePoolSelector": {}, "maintenanceWindows": list(windows or [SATURDAY])}
+        ),
     }
 
 

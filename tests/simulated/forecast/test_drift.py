@@ -30,8 +30,6 @@ from tests.support.forecast.dumps import (
 )
 from tests.support.forecast.safety import HALTED
 
-BUDGET = '{nodes: "0", reasons: [Drifted]}'
-
 
 def budgets(*each: Object, **spec: Any) -> Object:
     return pool(disruption={"budgets": list(each)}, **spec)
@@ -225,11 +223,16 @@ def test_a_stuck_drain_and_a_node_that_is_not_ready_use_up_the_budget() -> None:
 )
 def test_each_command_says_who_replaces_drifted_nodes(command: str) -> None:
     text = said(command, policy(), pool(), *THREE, node("d", "300h")).replace("\\", "")
-    for part in ("3 of 4 nodes are Drifted", "at any hour", "rotateDrifted: true", BUDGET):
+    for part in (
+        "3 of 4 nodes are Drifted",
+        "at any hour",
+        "remove rotateDrifted: false",
+        "set manageBudgets: true",
+    ):
         assert part in text
     held = said(command, policy(), pool(disruption=NO_DRIFT), *THREE)
     assert "Disruption budgets stop Karpenter from replacing them" in held
-    assert "set rotateDrifted: true in RotationPolicy nightly." in held
+    assert "remove rotateDrifted: false from RotationPolicy nightly." in held
     settled = said(command, policy(rotateDrifted=True), pool(disruption=NO_DRIFT), *THREE)
     assert "To replace Drifted nodes" not in settled
 
@@ -249,7 +252,7 @@ def test_a_request_and_a_suspension_change_who_replaces_the_nodes(command: str, 
     held = pool(disruption=NO_DRIFT)
     held["metadata"]["annotations"] = {names.DUE_BEFORE: NOW.isoformat()}
     text = said(command, policy(), held, *THREE)
-    assert (fate in text, "rotateDrifted" in text) == (True, False)
+    assert (fate in text, "remove rotateDrifted" in text) == (True, False)
     assert "Neither Karpenter nor noderotation" in said(command, policy(suspend=True), held, *THREE)
 
 

@@ -115,7 +115,7 @@ def ever_wider_windows(policy: Policy) -> Iterator[tuple[str, tuple[Window, ...]
 def _timing_changes(policy: Policy, pool_size: int) -> Iterator[PolicyChange]:
     if not policy.rotate_ahead:
         ahead = replace(policy, rotate_ahead=True)
-        yield PolicyChange("remove rotateAhead: false", ahead, _DUE_TOO_LATE)
+        yield PolicyChange("set rotateAhead to true", ahead, _DUE_TOO_LATE)
     lanes = policy.for_nodes(pool_size).parallelism
     if not policy.recreate and lanes < _MAX_PARALLELISM:
         more = min(2 * lanes, _MAX_PARALLELISM)

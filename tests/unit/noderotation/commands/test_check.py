@@ -36,7 +36,7 @@ so that a rotation that starts late in the window can finish.
 The budgets' schedules are in UTC, and need no change for daylight saving time.
   Replace the NodePool's spec.disruption.budgets with the list below, which already includes the \
 NodePool's existing budgets.
-  To let noderotation keep these budgets instead, remove manageBudgets: false from the policy.
+  To let noderotation keep these budgets instead, set manageBudgets: true in the policy.
   spec:
     disruption:
       budgets:
