@@ -106,6 +106,7 @@ def _flattened(fields: Fields, *section: str) -> Iterator[tuple[tuple[str, ...],
 
 def _sections(policy: Policy) -> Fields:
     safety = policy.safety
+    keyword = "calendar" if policy.by_calendar else "auto"
     return {
         "exclusions": [
             {"start": format_timestamp(each.start), "end": format_timestamp(each.end)}
@@ -114,7 +115,7 @@ def _sections(policy: Policy) -> Fields:
         ]
         or None,
         "strategy": policy.strategy,
-        "ageThreshold": "calendar" if policy.by_calendar else policy.age_threshold or "auto",
+        "ageThreshold": keyword if policy.age_threshold is None else policy.age_threshold,
         "maxAge": policy.max_age,
         "minRotationChances": policy.chances,
         "suspend": policy.suspend,

@@ -31,7 +31,9 @@ _SELECTORS = (
     f"{kind}{of}Selector" for kind in ("rule", "serviceMonitor") for of in ("", "Namespace")
 )
 _OURS = {"metadata": {"name": "noderotation", "namespace": SYSTEM}}
-_PROMETHEUS = {"alerting": {"alertmanagers": [{"name": "main"}]}} | {key: {} for key in _SELECTORS}
+_PROMETHEUS: Object = {"alerting": {"alertmanagers": [{"name": "main"}]}} | {
+    key: {} for key in _SELECTORS
+}
 _UNSERVED: dict[str, Object] = {
     f"/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas/{EVICTION}": the(
         "FlowSchema", None, EVICTION

@@ -15,10 +15,7 @@ from tests.support.checkout import ROOT
 EXAMPLES = ROOT / "examples"
 WORKED_EXAMPLE = Path(__file__).parent / "worked_example"
 AT = "2026-11-29T22:00:00Z"
-DRIFTS = (
-    "A template change drifts every node, so first block Karpenter's drift with rotateDrifted and"
-    " manageBudgets."
-)
+DRIFTS = "A template change drifts every node, so first block Karpenter's drift."
 FATAL = (
     "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A node must "
     "live through 2 window(s) (minRotationChances), and windows open up to 7d apart. The "
