@@ -71,6 +71,10 @@ class Template:
                 self.overhead[offer.instance.name] = total_of(
                     requests_of(pod) for pod, terms in able if matches_node(terms, offer.labels, "")
                 )
+        self.room = {
+            each.name: subtract(each.allocatable, self.overhead[each.name])
+            for each in (offer.instance for offer in self.offers)
+        }
 
 
 @dataclass
@@ -82,9 +86,8 @@ class ClaimPlan:
     offers: Sequence[Offer]
     pods: list[Obj]
 
-    def left_with(self, pod: Obj, snapshot: Snapshot) -> Sequence[Offer]:
+    def left_with(self, pod: Obj, snapshot: Snapshot, fitting: Fitting) -> Sequence[Offer]:
         """Return the offers that would still do with one more Pod, none when it doesn't fit."""
-        fitting = Fitting(pod, snapshot)
         left = [offer for offer in self.offers if not fitting.refusals(self._place(offer))]
         for key in topology_keys(pod):
             if key != names.HOSTNAME and left:
@@ -129,12 +132,11 @@ class ClaimPlan:
         return claim
 
     def _place(self, offer: Offer) -> Place:
-        overhead = self.template.overhead[offer.instance.name]
         return Place(
             self.hostname,
             {**offer.labels, names.HOSTNAME: self.hostname},
             self.template.taints,
-            subtract(offer.instance.allocatable, overhead),
+            self.template.room[offer.instance.name],
         )
 
     def _requests(self) -> Amounts:

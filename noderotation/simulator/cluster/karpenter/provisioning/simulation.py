@@ -113,13 +113,13 @@ class Simulation:
                 return True
         plan.claims.sort(key=lambda claim: len(claim.pods))
         for claim in plan.claims:
-            left = claim.left_with(pod, snapshot)
+            left = claim.left_with(pod, snapshot, fitting)
             if left:
                 claim.take(pod, left, self._snapshot)
                 return True
-        return self._add_to_new(pod, plan, snapshot)
+        return self._add_to_new(pod, plan, snapshot, fitting)
 
-    def _add_to_new(self, pod: Obj, plan: Plan, snapshot: Snapshot) -> bool:
+    def _add_to_new(self, pod: Obj, plan: Plan, snapshot: Snapshot, fitting: Fitting) -> bool:
         for template in self._templates:
             limit = self._left[template.name]
             if limit.get("nodes", Decimal(1)) <= _ZERO:
@@ -134,7 +134,7 @@ class Simulation:
             ]
             hostname = f"hostname-placeholder-{next(self._hostnames):04d}"
             claim = ClaimPlan(template, hostname, offers, [])
-            left = _preferred(pod, claim.left_with(pod, snapshot))
+            left = _preferred(pod, claim.left_with(pod, snapshot, fitting))
             if left:
                 claim.take(pod, left, self._snapshot)
                 plan.claims.append(claim)
