@@ -12,7 +12,7 @@ from tests.support.twin.apps import App
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
 from tests.support.twin.moving_situations import named
 from tests.support.twin.playing import play
-from tests.support.twin.situations import judged, minimal
+from tests.support.twin.situations import NO_DETACH, judged, minimal
 from tests.support.twin.timeline import is_serving
 
 pytestmark = pytest.mark.long
@@ -34,8 +34,8 @@ def test_the_nodes_are_patched_in_two_windows_and_two_pods_are_always_ready() ->
 
 @pytest.mark.parametrize(
     ("app", "safety"),
-    [(SHOP, {}), (STATEFUL_SHOP, {"detachPods": True})],
-    ids=["without the field", "StatefulSet"],
+    [(SHOP, NO_DETACH), (STATEFUL_SHOP, {})],
+    ids=["without detachPods", "StatefulSet"],
 )
 def test_status_and_plan_name_the_pdb_and_the_missed_window(app: Arrival, safety: object) -> None:
     printed: dict[tuple[str, timedelta], str] = {}
@@ -53,4 +53,4 @@ def test_status_and_plan_name_the_pdb_and_the_missed_window(app: Arrival, safety
             r"missed the window that ended at .* because PodDisruptionBudget web", text
         )
         assert "rotation in" not in text
-        assert ("set safety.detachPods: true" in text) is not bool(safety)
+        assert ("set safety.detachPods: true" in text) is bool(safety)

@@ -6,6 +6,7 @@ from functools import partial
 
 import pytest
 
+from tests.support.seed_settings import SURGE_ONLY
 from tests.support.twin import catalogue, incidents
 from tests.support.twin.administrator import PATIENCE
 from tests.support.twin.clusters import (
@@ -37,7 +38,7 @@ from tests.support.twin.verdict import breaches
 
 pytestmark = pytest.mark.long
 
-BRIEF = Cluster((), duration=6 * DAY, lifetime=4 * DAY, days=EVERY_DAY)
+BRIEF = Cluster((), duration=6 * DAY, lifetime=4 * DAY, days=EVERY_DAY, features=SURGE_ONLY)
 
 
 def longest_outage(run: Timeline) -> timedelta:

@@ -24,7 +24,7 @@ from tests.support.checkout import ROOT
 from tests.support.repository.pages import PAGES, anchors
 from tests.support.scenarios.policies import stamp
 from tests.support.scenarios.stage import Object
-from tests.support.seed_settings import surge_only
+from tests.support.seed_settings import SURGE_ONLY, surge_only
 from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import SMALL, App
 from tests.support.twin.clusters import (
@@ -135,7 +135,9 @@ def test_each_limit_that_a_rule_names_is_in_the_docs() -> None:
 NO_RUN = Timeline(Cluster(()), (), (), (), pages=(), commands=())
 """Stands for a run in which Karpenter alone has forced no Pod."""
 FRIDAY = 4 * DAY
-BRIEF = Cluster((), duration=FRIDAY + 15 * HOUR, lifetime=4 * DAY, days=EVERY_DAY)
+BRIEF = Cluster(
+    (), duration=FRIDAY + 15 * HOUR, lifetime=4 * DAY, days=EVERY_DAY, features=SURGE_ONLY
+)
 """A node from Monday afternoon has its last window on Friday."""
 MOVE_FIRST = surge_only(
     {"strategy": "MoveFirst", "ageThreshold": "calendar", "minRotationChances": 1}
@@ -295,7 +297,7 @@ def test_it_takes_two_crashing_workloads_to_excuse_an_expiry(crashing: int, foun
     leaks = bad_image(FRIDAY, Symptom.CRASHES)
     victims = (each._replace(after=FRIDAY + 5 * MINUTE) for each in singles(crashing, "1800m"))
     arrivals = [SINGLE, leaks, *victims]
-    run = play(replace(BRIEF, arrivals=arrivals, features={"suspend": True}))
+    run = play(replace(BRIEF, arrivals=arrivals, features=surge_only({"suspend": True})))
     assert len(broken(run, "expired")) == found
 
 
@@ -335,10 +337,10 @@ def test_launches_after_consolidations_count_if_noderotation_may_have_caused_the
 
 @pytest.mark.long
 def test_a_permanent_blocker_excuses_an_expiry_only_if_the_policy_forces_no_drain() -> None:
-    expiring = {"safety": {"onLastChance": "Expire"}}
+    expiring = surge_only({"safety": {"onLastChance": "Expire"}})
     run = play(replace(BRIEF, arrivals=[app(catalogue.protected)], features=expiring))
     assert (counts(run, EXPIRED), broken(run, "expired")) == ((1,), [])
-    run.cluster = replace(run.cluster, features={})
+    run.cluster = replace(run.cluster, features=SURGE_ONLY)
     assert len(broken(run, "expired")) == 1
 
 
@@ -351,7 +353,8 @@ def test_a_late_obstacle_excuses_the_expiry_of_a_node_that_waited_for_a_forced_d
         incidents.opt_out(it, it.api.find("Node")[0], hours * HOUR)
 
     arrivals = [app(catalogue.protected), app(protect, FRIDAY + 2 * HOUR + 30 * MINUTE)]
-    run = play(replace(BRIEF, arrivals=arrivals, features={"safety": {"onLastChance": "Expire"}}))
+    expiring = surge_only({"safety": {"onLastChance": "Expire"}})
+    run = play(replace(BRIEF, arrivals=arrivals, features=expiring))
     assert counts(run, EXPIRED) == (1,)
-    run.cluster = replace(run.cluster, features={})
+    run.cluster = replace(run.cluster, features=SURGE_ONLY)
     assert len(broken(run, "expired")) == found
