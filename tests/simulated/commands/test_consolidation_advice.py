@@ -24,7 +24,7 @@ from noderotation.simulator.cluster.karpenter.disruption.budgets import allowed,
 from tests.support.api.standin import StandIn
 from tests.support.api.things import CLAIMS, POOLS
 from tests.support.commands.running import Run
-from tests.support.scenarios.managed_budgets import STORED_REASONS
+from tests.support.objects.stored_budgets import stored_budget
 from tests.support.seed_settings import surge_only
 
 NOW = datetime(2026, 11, 29, 22, tzinfo=UTC)
@@ -177,7 +177,7 @@ def test_the_budgets_are_read_from_the_cluster_too(server: StandIn, run: Run) ->
     server.put(POOLS, nodepool(budgets=[{"nodes": "2"}]))
     server.put(CLAIMS)
     (one,) = json.loads(run("check", "--output", "json").stdout)["consolidationBudgets"]
-    assert one["budgets"] == [{"nodes": "2"} | STORED_REASONS, PAUSE]
+    assert one["budgets"] == [stored_budget("2"), PAUSE]
 
 
 @pytest.mark.long

@@ -367,6 +367,8 @@ def test_every_setting_survives_the_way_through_yaml() -> None:
         {"strategy": "Surge"},
         {"strategy": "Recreate"},
         {"ageThreshold": "auto", "rotateDrifted": False},
+        {"ageThreshold": "0s"},
+        {"strategy": "Surge", "rotateDrifted": False},
         {"drift": {"soak": "0s", "deadline": "Never"}},
         {"drift": {"soak": "48h"}},
         {"drift": {"deadline": "10h"}},
