@@ -8,16 +8,10 @@ from datetime import timedelta
 from noderotation.simulator.verdict.history import Object
 from noderotation.simulator.verdict.times import DAYS, parse_duration
 
-_PLAIN: Object = {
-    "strategy": "MoveFirst",
-    "ageThreshold": "calendar",
-    "rotateDrifted": True,
-    "manageBudgets": True,
-    "rotateAhead": True,
-}
+_PLAIN: Object = {"strategy": "MoveFirst", "ageThreshold": "calendar", "rotateDrifted": True}
 _SECTIONS: dict[str, Object] = {
     "surge": {"maxUnavailable": "10%", "readyTimeout": "15m", "cooldownAfter": "10m"},
-    "safety": {"recoveryTimeout": "15m", "canarySoak": "5m", "detachPods": True},
+    "safety": {"recoveryTimeout": "15m", "canarySoak": "5m"},
     "drift": {"repairOutsideWindows": True},
     "prePull": {"timeout": "10m"},
 }
@@ -29,6 +23,9 @@ def with_defaults(spec: Object) -> Object:
     full = _PLAIN | spec
     for name, defaults in _SECTIONS.items():
         full[name] = defaults | spec.get(name, {})
+    only_surges = full["strategy"] == "Surge" and not full["rotateDrifted"]
+    full.setdefault("manageBudgets", not only_surges)
+    full["safety"].setdefault("detachPods", not only_surges)
     surge, drift = full["surge"], full["drift"]
     surge.setdefault("parallelism", 1 if surge["maxUnavailable"] == 1 else "10%")
     if "soak" not in drift:

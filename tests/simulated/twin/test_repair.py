@@ -28,7 +28,7 @@ from tests.support.twin.timeline import OWN_ALARM, Timeline, is_service, is_serv
 from tests.support.twin.weak_images import (
     LOAD,
     MIXED,
-    NO_OPT_IN,
+    NO_REPAIRS,
     PINNED,
     SINGLES,
     WEAK_IMAGE,
@@ -104,7 +104,7 @@ def beside(*neighbours: Arrival, **values: Any) -> Cluster:
         pytest.param(weekend(*SINGLES), id="eight single replicas"),
         pytest.param(weekend(*SINGLES, crashes=True), id="crash loops"),
         pytest.param(weekend(*WEBS, strategy="Surge"), id="Surge"),
-        pytest.param(weekend(*WEBS, drift=NO_OPT_IN), id="nothing works, without the field"),
+        pytest.param(weekend(*WEBS, drift=NO_REPAIRS), id="nothing works, without repairs"),
         pytest.param(weekend(*WEBS[:1], app(endless_jobs, LOAD - HOUR)), id="beside Jobs"),
         pytest.param(weekend(*MIXED, fails=TWO_SMALL), id="two apps"),
         pytest.param(weekend(*MIXED, fails=TWO_SMALL, crashes=True), id="two apps crash"),
@@ -178,7 +178,7 @@ def test_without_the_field_a_node_with_working_pods_goes_first_in_the_next_windo
 
     victim = MIXED[8].name
     asked = app(ask, PINNED + HOUR)
-    run = play(weekend(*MIXED, asked, fails={victim}, lasts=17 * HOUR, drift=NO_OPT_IN))
+    run = play(weekend(*MIXED, asked, fails={victim}, lasts=17 * HOUR, drift=NO_REPAIRS))
     assert starts_by_day(run) == []
     assert "noderotation rotate --claim" in advice[0]
     assert f"{victim}/" in run.pages[-1].text

@@ -235,7 +235,7 @@ def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Objec
     blocks: list[Object] = []
     if setup is Setup.TUNED:
         blocks = tuned.drift_budgets(cluster)
-    elif setup is Setup.NODEROTATION and not cluster.spec["manageBudgets"]:
+    elif setup is Setup.NODEROTATION and cluster.features.get("manageBudgets") is False:
         # The docs tell a user who keeps the budgets to write this one.
         blocks = [DRIFT_BUDGET]
     if blocks or cluster.lists_budgets:

@@ -18,7 +18,7 @@ from tests.support.twin.timeline import Timeline, is_service, is_serving, node_o
 WEAK_IMAGE = Arrival("weak", incidents.new_image, 20 * HOUR)
 LOAD = 3 * DAY + 9 * HOUR
 PINNED = LOAD + 30 * MINUTE
-NO_OPT_IN = {"soak": "20h"}
+NO_REPAIRS = {"repairOutsideWindows": False}
 
 
 def nodes_with_image(it: App, image: str) -> set[str]:

@@ -49,3 +49,18 @@ def test_a_static_nodepool_is_recreated_only_for_age_unless_the_policy_asks(
 ) -> None:
     found = as_applied(spec, {"spec": pool})
     assert (found["strategy"], found["rotateDrifted"]) == (strategy, for_drift)
+
+
+@pytest.mark.parametrize(
+    ("spec", "is_on"),
+    [
+        ({}, True),
+        ({"strategy": "Surge"}, True),
+        ({"strategy": "Surge", "rotateDrifted": False}, False),
+    ],
+)
+def test_a_policy_that_only_surges_for_age_edits_no_budget_and_detaches_no_pod(
+    spec: Object, *, is_on: bool
+) -> None:
+    found = with_defaults(spec)
+    assert (found["manageBudgets"], found["safety"]["detachPods"]) == (is_on, is_on)
