@@ -21,13 +21,13 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.present import Present
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.calendar import Calendar
-from hooks.rotation.policy.due import has_drift_loop
+from hooks.rotation.policy.due import is_stopped_by_drift_loop
 from hooks.rotation.policy.feasibility import fatal_findings_of_policy, has_short_lead
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline, effective_max_age
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from hooks.rotation.reports.failed_workloads import find_troubles
-from hooks.rotation.reports.incident import is_halt_urgent
+from hooks.rotation.reports.incident import current_halt, is_halt_urgent
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import recorded_failures
 from hooks.rotation.reports.verifications import (
@@ -122,7 +122,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         halt_urgent=is_halt_urgent(view),
         move_not_permitted=policy.move_first and bool(pool.move_problem),
         pre_pull=policy.pre_pull is not None,
-        drift_loop=policy.rotate_drifted and has_drift_loop(pool),
+        drift_loop=is_stopped_by_drift_loop(policy, pool),
         ahead=ahead,
         long_hold=pool.hold is not None
         and _is_long(pool.hold, governed.situation.timetable.calendar, now),
@@ -137,8 +137,7 @@ def _is_unprotected(view: View) -> bool:
 
 def _present_for_alerts(view: View, troubles: Sequence[Trouble]) -> Present | None:
     """Return the present state while a failure pages. At other times, it is not worth any read."""
-    policy = view.governance.policy
-    is_halted = policy is not None and halt_of(view.pool, policy) is not None
+    is_halted = current_halt(view) is not None
     if not is_halted and all(each.urgency is Urgency.NONE for each in troubles):
         return None
     # The workloads that page must be among the few that are read.

@@ -26,8 +26,7 @@ _LONGEST_REPAIR_DRAIN: Final = timedelta(hours=1)
 
 def current_halt(view: View) -> FailedRotations | None:
     """Return the NodePool's halt, or None if it has none or no valid policy."""
-    policy = view.governance.policy
-    return None if policy is None else halt_of(view.pool, policy)
+    return halt_of(view.pool, view.governance.policy)
 
 
 def is_halt_urgent(view: View) -> bool:

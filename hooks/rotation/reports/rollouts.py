@@ -23,10 +23,7 @@ def with_request_completed_event(obs: Observation, decision: Decision) -> Decisi
     if not isinstance(due_before, datetime):
         return decision
     stamp = format_timestamp(due_before)
-    rotation_ends = (lane.last_rotation_at for lane in pool.lanes)
-    idle_after_rotation = decision.step is Step.IDLE and any(
-        isinstance(at, datetime) and at >= due_before for at in rotation_ends
-    )
+    idle_after_rotation = decision.step is Step.IDLE and pool.last_success >= due_before
     if not (idle_after_rotation or decision.step is Step.COMPLETED) or pool.renewed_before == stamp:
         return decision
     # A hook request without any NodeClaim may only mean that Metacontroller's cache is still empty.

@@ -3,7 +3,6 @@
 The record of the halt names these Nodes, and :mod:`hooks.rotation.upkeep.closed_nodes` closes them.
 """
 
-from datetime import datetime
 from typing import Final
 
 from hooks.rotation.checks.may_start.closing import can_spare_node
@@ -28,8 +27,7 @@ def find_faulty_nodes(view: View, policy: Policy, failures: FailedRotations) -> 
         failed += sorted(each.pod.node_name for each in verdicts if each.deadline <= view.now)
     # A node that is newer than the halt and its repairs was launched for a Pod that the closed Nodes kept
     # away, or that a descheduler evicted from them. Closing that node would only cause the next launch.
-    ends = (lane.last_rotation_at for lane in view.pool.lanes)
-    latest = max((failures.at, *(end for end in ends if isinstance(end, datetime))))
+    latest = max(failures.at, view.pool.last_success)
     existing = (claim for claim in new_claims(view.obs, record) if claim.created <= latest)
     new = {claim.node_name: claim for claim in existing}
     claims = [new[name] for name in dict.fromkeys(failed) if name and name in new][:_MAX_NODES]

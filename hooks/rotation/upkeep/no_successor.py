@@ -4,7 +4,6 @@ Karpenter may still be able to replace those nodes, and they must not stay unpat
 counts, because it may have met a bad image, and Karpenter would then roll that image out to every node.
 """
 
-from datetime import datetime
 from typing import Final
 
 from hooks import names
@@ -24,7 +23,7 @@ def review_successors(view: View, decision: Decision) -> Upkeep:
     """Return the change to ``no-successor``, which leaves the Drifted nodes to Karpenter."""
     stored = view.pool.no_successor
     found = decision.reason.value if decision.reason in _CANNOT_START else stored
-    wanted = found if found and _is_stalled(view) else ""
+    wanted = found if _is_stalled(view) else ""
     return Upkeep({} if wanted == stored else {names.NO_SUCCESSOR: wanted or None})
 
 
@@ -38,7 +37,5 @@ def _is_stalled(view: View) -> bool:
     if view.obs.placeholders or pool.is_under_suspicion:
         return False
     # One node that stays behind after a rollout must not cost the others their protection.
-    ends = (lane.last_rotation_at for lane in pool.lanes)
-    last = max((at for at in ends if isinstance(at, datetime)), default=ALWAYS)
     overdue = (claim for claim in view.obs.claims if drift_deadline(policy, claim) <= view.now)
-    return any((claim.drifted_at or ALWAYS) > last for claim in overdue)
+    return any((claim.drifted_at or ALWAYS) > pool.last_success for claim in overdue)

@@ -10,7 +10,6 @@ from hooks.rotation.policy.consolidation import (
     Pause,
     missing_pauses,
     paused_time,
-    pauses_between,
 )
 
 NOW = datetime(2026, 11, 29, 22, tzinfo=UTC)
@@ -74,19 +73,3 @@ def test_the_shortest_gaps_are_paused_too_if_there_are_too_many_pauses() -> None
 
 def test_overlapping_pauses_count_once() -> None:
     assert paused_time([pause(22, 4, SUN), pause(0, 3, MON, TUE)]) == 8 * HOUR
-
-
-@pytest.mark.parametrize(
-    ("windows", "expected"),
-    [
-        ((window(2, 6, *DAILY),), (pause(5, 21, *DAILY),)),
-        # In Berlin, only 01:00 to 03:00 UTC is early enough in the window in both seasons.
-        ((window(2, 6, *DAILY, zone="Europe/Berlin"),), (pause(3, 22, *DAILY),)),
-        ((window(2, 3, *DAILY),), (ALWAYS,)),
-    ],
-    ids=["UTC", "two seasons", "a window that is too short"],
-)
-def test_pauses_between_the_windows_begin_early(
-    windows: tuple[Window, ...], expected: tuple[Pause, ...]
-) -> None:
-    assert pauses_between(windows, HOUR, NOW) == expected

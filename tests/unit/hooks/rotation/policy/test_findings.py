@@ -930,7 +930,7 @@ def test_a_very_long_deregistration_gets_a_warning(minutes: int, *, warns: bool)
     ("is_held", "ending"),
     [
         (True, "template. A template change drifts every node."),
-        (False, "with rotateDrifted and manageBudgets."),
+        (False, "so first block Karpenter's drift."),
     ],
 )
 def test_advice_about_the_template_warns_about_drift(*, is_held: bool, ending: str) -> None:

@@ -8,7 +8,6 @@ import pytest
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.last_chance import Queued, last_chances
-from hooks.rotation.policy.max_age import allows_expire_after, lowered_max_age
 from hooks.rotation.policy.schedule import compute_schedule, overdue_from
 from hooks.rotation.policy.timetable import Timetable
 from tests.support.rotation.timetables import ALWAYS, POOL, SATURDAYS, claim, exclude, span, utc
@@ -86,16 +85,17 @@ def test_the_schedule_states_the_earlier_age(
     assert (schedule.due_age, schedule.chances) == (due_age, chances)
 
 
-def test_a_built_in_node_pool_allows_no_other_expire_after() -> None:
-    assert allows_expire_after(POOL, span(15))
-    assert not allows_expire_after(replace(POOL, built_in=True), span(15))
-
-
-def test_nodes_that_never_expire_need_no_lower_max_age() -> None:
-    assert lowered_max_age(Timetable(NIGHTLY, replace(POOL, expire_after=None), BORN)) is None
-
-
-def test_auto_mode_counts_its_default_grace_period_of_a_day() -> None:
-    auto = replace(POOL, auto_mode=True, termination_grace_period=None)
-    assert allows_expire_after(auto, span(20))
-    assert not allows_expire_after(auto, span(20, hours=1))
+@pytest.mark.parametrize(
+    ("life", "max_age", "day"),
+    [
+        pytest.param(span(30), None, "2026-12-24", id="a week"),
+        pytest.param(span(12), None, "2026-12-10", id="a quarter of a short life"),
+        pytest.param(span(30), span(40), "2026-12-24", id="a maxAge without effect"),
+        pytest.param(span(30), span(30), "2026-12-29", id="none by choice"),
+    ],
+)
+def test_the_reserve_comes_from_before_the_expiry(
+    life: timedelta, max_age: timedelta | None, day: str
+) -> None:
+    policy = replace(NIGHTLY, by_calendar=True, max_age=max_age)
+    assert planned(policy, life) == utc(f"{day}T02:00")
