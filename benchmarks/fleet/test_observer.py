@@ -9,9 +9,9 @@ from benchmarks.fleet.arms import TEMPLATE_CHANGE
 from benchmarks.fleet.observer import Figures, observe
 from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.verdict.history import Change, Object
+from tests.support.scenarios.defaults import NO_DRIFT
 from tests.support.scenarios.hard_pools import Pools
 from tests.support.scenarios.policies import policy
-from tests.support.scenarios.recommended import NO_DRIFT
 
 START = 10
 

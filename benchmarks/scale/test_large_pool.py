@@ -21,11 +21,11 @@ from noderotation.simulator.verdict.queries import is_ready, label
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.history import Recorder
 from tests.support.real.e2e.programs import programs
+from tests.support.scenarios.defaults import default_disruption
 from tests.support.scenarios.embedded_stage import EmbeddedStage
 from tests.support.scenarios.faults import fail_pod
 from tests.support.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy
-from tests.support.scenarios.recommended import default_disruption
 from tests.support.scenarios.stage import Api, Object
 from tests.support.scenarios.wide import budget_of, fewest_ready, most_moves_at_once
 from tests.support.scenarios.world import World

@@ -1,4 +1,4 @@
-"""One mock of AWS and one control plane for the whole run, with the recommended installation."""
+"""One mock of AWS and one control plane for the whole run, with the default installation."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -23,7 +23,7 @@ from tests.support.real.e2e.fixtures import (
 )
 from tests.support.real.e2e.history import Recorder
 from tests.support.real.e2e.installation import Installation
-from tests.support.real.e2e.nights import recommended_drain
+from tests.support.real.e2e.nights import default_drain
 from tests.support.real.e2e.progress import Say
 from tests.support.real.e2e.stage import HookServer, RealStage
 
@@ -72,7 +72,7 @@ def new_night(
     installation.allow_evictions()
     installation.allow_patches()
     installation.allow_detaching()
-    with HookServer(plane, installation) as server, recommended_drain(plane, installation):
+    with HookServer(plane, installation) as server, default_drain(plane, installation):
         yield lambda name: AwsNight(RealStage(name, plane, history, server, crowded=True), cloud)
 
 

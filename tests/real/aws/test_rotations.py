@@ -1,4 +1,4 @@
-"""Rotations with the recommended set-up and the real AWS provider. The scenarios run at the same time."""
+"""Rotations with the default policy and the real AWS provider. The scenarios run at the same time."""
 
 import shlex
 from collections.abc import Callable, Iterator
@@ -21,7 +21,7 @@ from tests.support.real.aws.manifests import (
     DAEMON_REQUESTS,
     GUIDE,
     guide_example,
-    quick_recommended_policy,
+    quick_minimal_policy,
 )
 from tests.support.real.aws.mock.catalogue import SPOT
 from tests.support.real.aws.mock.images import BAD_RELEASE, NEW_RELEASE, OLD_RELEASE, Image
@@ -47,7 +47,7 @@ def guide(night: AwsNight) -> None:
     for app in apps:
         app["spec"]["template"]["spec"]["nodeSelector"] = {POOL_LABEL: night.name}
     night.run(*apps)
-    policy = quick_recommended_policy(night.name, night.stage.now())
+    policy = quick_minimal_policy(night.name, night.stage.now())
     # The NodePools of all other scenarios have this label.
     unlabelled = {"key": "pool", "operator": "DoesNotExist"}
     policy["spec"]["nodePoolSelector"] = {"matchExpressions": [unlabelled]}

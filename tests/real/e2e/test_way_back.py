@@ -29,7 +29,7 @@ def neighbour_without_registry(night: BadNight) -> None:
 
 
 def neighbour_and_bad_image(night: BadNight) -> None:
-    """With the recommended set-up, the neighbour stays if new nodes can run no container."""
+    """With the defaults, the neighbour stays if new nodes can run no container."""
     night.create_pool(pauses_consolidation=True)
     _add_two_nodes(night)
     night.release_image({REJECTED_IMAGES: IMAGE})
@@ -38,7 +38,7 @@ def neighbour_and_bad_image(night: BadNight) -> None:
 
 
 def neighbour_and_slow_scout(night: BadNight) -> None:
-    """With the recommended set-up, the neighbour stays while the successor waits for the scout."""
+    """With the defaults, the neighbour stays while the successor waits for the scout."""
     night.create_pool(pauses_consolidation=True)
     _add_two_nodes(night, stop_slowly=True)
     night.registry.is_down = True

@@ -17,7 +17,7 @@ from tests.support.real.e2e.installation import Installation
 from tests.support.real.e2e.nights import Night, playing_nights
 from tests.support.real.e2e.plays import Plays
 from tests.support.real.e2e.stage import HookServer
-from tests.support.scenarios.recommended import recommended_policy
+from tests.support.scenarios.defaults import minimal_policy
 from tests.support.scenarios.wide import (
     CPU,
     PODS_PER_NODE,
@@ -94,9 +94,10 @@ def _are_ready(night: BadNight) -> bool:
 
 
 def _rotate_all(night: BadNight) -> None:
-    policy = recommended_policy(night.stage.name, night.stage.now())
+    policy = minimal_policy(night.stage.name, night.stage.now())
     policy["spec"]["safety"] = {"canarySoak": "0s", "recoveryTimeout": "60s"}
-    policy["spec"]["surge"] |= {
+    policy["spec"]["drift"] = {"soak": "0s"}
+    policy["spec"]["surge"] = {
         "parallelism": "25%",
         "maxUnavailable": "25%",
         "cooldownAfter": "0s",

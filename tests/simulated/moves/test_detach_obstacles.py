@@ -19,6 +19,7 @@ from tests.support.moves.closed_pdbs import (
     printed_by,
 )
 from tests.support.moves.nights import (
+    MOVE_FIRST,
     ZERO,
     at_the_end,
     events,
@@ -231,6 +232,6 @@ def test_without_the_field_no_pod_is_patched_even_in_a_dry_run() -> None:
             return super().call_api(request)
 
     patches: list[str] = []
-    like = replace(DETACHING, features={"strategy": "MoveFirst"})
+    like = replace(DETACHING, features=MOVE_FIRST.features)
     run = night(WEB, like=like, stage=Watching)
     assert (patches, len(remaining_old_nodes(run))) == ([], 1)

@@ -1,4 +1,4 @@
-"""Tests moves whose successor is in another zone, as the recommended policy allows."""
+"""Tests moves whose successor is in another zone, as the default policy allows."""
 
 import pytest
 

@@ -9,6 +9,7 @@ import pytest
 
 from hooks import names
 from tests.support.notify.nights import NIGHTLY, SUMMARY, THURSDAY, TwoServers, night, request_all
+from tests.support.seed_settings import surge_only
 from tests.support.twin import catalogue, incidents
 from tests.support.twin.apps import LARGE, App
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, POOL, Arrival, Cluster
@@ -23,7 +24,7 @@ RESTARTS = {THURSDAY + 5 * HOUR + n * 40 * MINUTE: TwoServers.restart for n in r
 def cluster_of(
     *arrivals: Arrival, until: timedelta = THURSDAY + 8 * HOUR, **spec: object
 ) -> Cluster:
-    return replace(NIGHTLY, arrivals=arrivals, duration=until, features=FAST | spec)
+    return replace(NIGHTLY, arrivals=arrivals, duration=until, features=surge_only(FAST | spec))
 
 
 def test_ten_rotations_and_one_return_send_two_messages(tmp_path: Path) -> None:

@@ -25,6 +25,7 @@ from noderotation.simulator.cluster.objects import (
 from noderotation.simulator.verdict.convergence import excessive_writes
 from tests.support.scenarios.policies import stamp
 from tests.support.scenarios.stage import Object
+from tests.support.seed_settings import surge_only
 from tests.support.twin import incidents
 from tests.support.twin.apps import REGISTRY, SMALL, App, annotated
 from tests.support.twin.clusters import (
@@ -44,7 +45,10 @@ from tests.support.twin.timeline import Timeline, is_serving, is_work, node_of
 
 ZERO = timedelta(0)
 OPENS = MONDAY + HOUR
-MOVE_FIRST = Cluster((), days=EVERY_DAY, graceful_drain=True, features={"strategy": "MoveFirst"})
+MOVE_FIRST = Cluster(
+    (), days=EVERY_DAY, graceful_drain=True, features=surge_only({"strategy": "MoveFirst"})
+)
+"""A policy that only moves, so that each test turns on the other features that it is about."""
 LAST_NIGHT = replace(MOVE_FIRST, exclusion=Period(MONDAY + DAY, MONDAY + 15 * DAY))
 """The nodes expire during an exclusion, so the first window is their last."""
 
@@ -62,7 +66,7 @@ def night(
 
 
 def with_features(like: Cluster = MOVE_FIRST, **features: object) -> Cluster:
-    return replace(like, features={**like.features, **features})
+    return replace(like, features=surge_only({**like.features, **features}))
 
 
 def at(after: timedelta, situation: Callable[..., None], **values: object) -> Arrival:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from tests.support.loopback import Loopback
 from tests.support.notify.nights import NIGHTLY, Night, TwoServers, night
+from tests.support.seed_settings import surge_only
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
 
 OPENS = 2 * DAY + HOUR
@@ -17,7 +18,9 @@ OPENS = 2 * DAY + HOUR
 def cluster_of(*arrivals: Arrival, until: timedelta, **spec: object) -> Cluster:
     safety = {"holdWhile": [{"name": "alerts", "query": "ALERTS"}]}
     features = {"strategy": "MoveFirst", "safety": safety, **spec}
-    return replace(NIGHTLY, arrivals=arrivals, duration=until, lifetime=3 * DAY, features=features)
+    return replace(
+        NIGHTLY, arrivals=arrivals, duration=until, lifetime=3 * DAY, features=surge_only(features)
+    )
 
 
 def night_with_alert(

@@ -1,4 +1,4 @@
-"""Nights with trouble under the recommended set-up, and what the person on call reads during them.
+"""Nights with trouble under The minimal policy, and what the person on call reads during them.
 
 The workloads arrive at midnight on Monday, and there is a window every night from 01:00 to 05:00.
 """
@@ -30,7 +30,7 @@ KINDS = (
     "NodePool", "NodeClaim", "Node", "Pod", "Deployment", "ReplicaSet", "StatefulSet",
     "PodDisruptionBudget", "RotationPolicy", "ValidatingWebhookConfiguration",
 )  # fmt: skip
-RECOMMENDED = replace(MOVE_FIRST, protect_last_replica=True, features={})
+DEFAULTS = replace(MOVE_FIRST, protect_last_replica=True, features={})
 GOOD = "first"
 BAD = "second"
 
@@ -77,7 +77,7 @@ def _no_series(_: timedelta) -> Mapping[str, object]:
 def shift(
     *arrivals: Arrival,
     until: str = "05:30",
-    like: Cluster = RECOMMENDED,
+    like: Cluster = DEFAULTS,
     answer: Callable[[timedelta], Mapping[str, object]] = _no_series,
     scrapes: tuple[str, ...] = (),
 ) -> Shift:
@@ -115,7 +115,7 @@ def pin(time: str) -> Arrival:
 
 
 def with_spec(**spec: object) -> Cluster:
-    return replace(RECOMMENDED, features=spec)
+    return replace(DEFAULTS, features=spec)
 
 
 @cache

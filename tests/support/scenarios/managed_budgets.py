@@ -1,4 +1,4 @@
-"""An embedded cluster with the recommended policy, whose API server can refuse or undo a NodePool patch."""
+"""An embedded cluster with the default policy, whose API server can refuse or undo a NodePool patch."""
 
 import json
 from collections.abc import Callable

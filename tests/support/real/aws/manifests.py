@@ -6,7 +6,7 @@ import yaml
 
 from tests.support.real.e2e.api import Object
 from tests.support.real.shipped.shell import blocks
-from tests.support.scenarios.recommended import recommended_policy
+from tests.support.scenarios.defaults import minimal_policy
 
 GUIDE = "docs/guides/production.md"
 DAEMON_REQUESTS = {
@@ -24,17 +24,15 @@ def guide_example(kind: str) -> Object:
     return by_kind[kind]
 
 
-def quick_recommended_policy(pool: str, now: datetime) -> Object:
-    """Return the recommended policy with an open window, and with soaks and pauses of seconds."""
-    policy = recommended_policy(pool, now)
-    spec: Object = {}
-    spec["nodePoolSelector"] = policy["spec"]["nodePoolSelector"]
-    spec["maintenanceWindows"] = policy["spec"]["maintenanceWindows"]
-    spec["maxAge"] = "720h"
-    spec["drift"] = {"soak": "10s"}
-    spec.setdefault("safety", {})["canarySoak"] = "5s"
-    spec.setdefault("surge", {})["cooldownAfter"] = "0s"
-    return policy | {"spec": spec}
+def quick_minimal_policy(pool: str, now: datetime) -> Object:
+    """Return the default policy with an open window, and with soaks and pauses of seconds."""
+    policy = minimal_policy(pool, now)
+    policy["spec"] |= {
+        "drift": {"soak": "10s"},
+        "safety": {"canarySoak": "5s"},
+        "surge": {"cooldownAfter": "0s"},
+    }
+    return policy
 
 
 def daemon_sets() -> list[Object]:

@@ -6,7 +6,7 @@ from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.verdict.checks import complaints
 from noderotation.simulator.verdict.queries import anchors, has_condition, is_leaving, is_ready
 from noderotation.simulator.verdict.rotations import rotations
-from tests.support.real.aws.manifests import guide_example, quick_recommended_policy
+from tests.support.real.aws.manifests import guide_example, quick_minimal_policy
 from tests.support.real.aws.mock.cloud import Cloud, Instance
 from tests.support.real.aws.mock.zones import SHARED_NETWORK
 from tests.support.real.e2e.api import Object
@@ -14,8 +14,8 @@ from tests.support.real.e2e.bad_night import BadNight, volume_and_claim
 from tests.support.real.e2e.invariants import SAFETY
 from tests.support.real.e2e.stage import RealStage
 from tests.support.scenarios.apps import Apps
+from tests.support.scenarios.defaults import NO_DRIFT, consolidation_pause
 from tests.support.scenarios.manifests import NAMESPACE, lodgers
-from tests.support.scenarios.recommended import NO_DRIFT, consolidation_pause
 from tests.support.scenarios.wishes import rule
 
 NODE_CLASS = "karpenter.k8s.aws/ec2nodeclass"
@@ -126,8 +126,8 @@ class AwsNight(BadNight):
         self._original_pods = self._ready_pods()
 
     def govern(self, **sections: Object) -> None:
-        """Apply the recommended policy, with further fields in sections such as ``surge``."""
-        policy = quick_recommended_policy(self.name, self.stage.now())
+        """Apply the default policy, with further fields in sections such as ``surge``."""
+        policy = quick_minimal_policy(self.name, self.stage.now())
         for section, fields in sections.items():
             policy["spec"][section] |= fields
         self.api.apply_objects(policy)

@@ -18,13 +18,13 @@ from tests.support.real.e2e.api import Object
 from tests.support.real.e2e.probes import Registry
 from tests.support.real.e2e.stage import RealStage
 from tests.support.scenarios.apps import Apps
-from tests.support.scenarios.faults import PROBED_POD, annotate_new_nodes
-from tests.support.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
-from tests.support.scenarios.recommended import (
+from tests.support.scenarios.defaults import (
     NO_DRIFT,
     default_disruption,
-    recommended_policy,
+    minimal_policy,
 )
+from tests.support.scenarios.faults import PROBED_POD, annotate_new_nodes
+from tests.support.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 
 IMAGE = f"{Registry.HOST}/work:1"
 _NFS: Object = {"nfs": {"server": "nfs.example.com", "path": "/"}}
@@ -94,7 +94,7 @@ class BadNight:
         """Give new nodes these annotations, which makes the existing nodes Drifted."""
         if self._manages_budgets:
             # Until a policy has blocked drift, Karpenter itself would replace the nodes.
-            policy = recommended_policy(self.stage.name, self.stage.now())
+            policy = minimal_policy(self.stage.name, self.stage.now())
             policy["spec"]["suspend"] = True
             self.stage.api.apply_objects(policy)
             self.wait_until(
@@ -104,13 +104,13 @@ class BadNight:
         annotate_new_nodes(self.world, annotations)
 
     def request_rotation(self, recovery_timeout: str = "15m", **spec: object) -> None:
-        """Make the first node due, under the recommended policy with these further fields."""
+        """Make the first node due, under the default policy with these further fields."""
         due = {"metadata": {"annotations": {"noderotation.io/due": "true"}}}
         self.stage.api.patch("NodeClaim", self._claims[0], due)
-        policy = recommended_policy(self.stage.name, self.stage.now())
+        policy = minimal_policy(self.stage.name, self.stage.now())
         # The nodes are seconds old. With a soak, even their own template would count as untested.
-        policy["spec"]["safety"] |= {"canarySoak": "0s", "recoveryTimeout": recovery_timeout}
-        policy["spec"]["surge"]["cooldownAfter"] = "0s"
+        policy["spec"]["safety"] = {"canarySoak": "0s", "recoveryTimeout": recovery_timeout}
+        policy["spec"]["surge"] = {"cooldownAfter": "0s"}
         policy["spec"] |= {"manageBudgets": self._manages_budgets, **spec}
         self.stage.api.apply_objects(policy)
 

@@ -33,12 +33,12 @@ def playing_nights(
             night.remove()
 
     by_name = {name: partial(play, name) for name in nights}
-    with recommended_drain(plane, installation), closing(Plays(by_name, len(by_name))) as plays:
+    with default_drain(plane, installation), closing(Plays(by_name, len(by_name))) as plays:
         yield plays
 
 
 @contextmanager
-def recommended_drain(plane: ControlPlane, installation: Installation) -> Iterator[None]:
+def default_drain(plane: ControlPlane, installation: Installation) -> Iterator[None]:
     """Run the graceful drain with ``protectLastReplica`` until the end of ``with``."""
     drain = GracefulDrain(plane, installation)
     drain.install()

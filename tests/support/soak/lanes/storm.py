@@ -403,7 +403,7 @@ class WideStorm(MoveStorm):
 
 
 class LargeStorm(WideStorm):
-    """A wide storm on at least 60 nodes, with the recommended percentages."""
+    """A wide storm on at least 60 nodes, with the default percentages."""
 
     @override
     def _draw_nodes(self) -> int:

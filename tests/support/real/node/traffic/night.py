@@ -10,12 +10,12 @@ from tests.support.real.e2e.history import Recorder
 from tests.support.real.node.pool import PATIENCE
 from tests.support.real.node.traffic import servers, timers
 from tests.support.real.node.traffic.results import Arm
-from tests.support.scenarios.manifests import NAMESPACE, Shape, node_class, node_pool
-from tests.support.scenarios.recommended import (
+from tests.support.scenarios.defaults import (
     NO_DRIFT,
     default_disruption,
-    recommended_policy,
+    minimal_policy,
 )
+from tests.support.scenarios.manifests import NAMESPACE, Shape, node_class, node_pool
 from tests.support.waiting import wait_until
 
 SHAPE = Shape(cpu="2", grace=f"{timers.TERMINATION_GRACE_PERIOD}s")
@@ -178,9 +178,9 @@ class Night:
         self._api.patch("NodePool", self._name, {"spec": {"template": change}})
 
     def _policy(self) -> Object:
-        policy = recommended_policy(self._name, datetime.now(UTC))
+        policy = minimal_policy(self._name, datetime.now(UTC))
         policy["spec"]["strategy"] = self._arm.value
-        policy["spec"]["surge"] |= {
+        policy["spec"]["surge"] = {
             "readyTimeout": f"{timers.READY_TIMEOUT}s",
             "cooldownAfter": f"{timers.COOLDOWN_AFTER}s",
             "failurePause": f"{timers.FAILURE_PAUSE}s",

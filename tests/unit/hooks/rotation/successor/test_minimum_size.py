@@ -263,7 +263,7 @@ BY_ZONE = {"topologyKey": names.ZONE_LABEL, "labelSelector": {}}
         (preferring(names.INSTANCE_TYPE_LABEL, "m5.large"), None),
     ],
 )
-def test_the_recommended_policy_keeps_only_what_a_pod_asks_for(
+def test_the_minimal_policy_keeps_only_what_a_pod_asks_for(
     spec: dict[str, object], kept: str | None
 ) -> None:
     pod = parse_pod({"metadata": {"name": "app"}, "spec": spec})

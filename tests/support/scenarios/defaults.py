@@ -1,4 +1,4 @@
-"""The recommended set-up, and Karpenter's default consolidation, for tests on a real control plane."""
+"""The minimal policy, and Karpenter's default consolidation, for tests on a real control plane."""
 
 from datetime import datetime, timedelta
 
@@ -27,25 +27,11 @@ def consolidation_pause(now: datetime) -> Object:
     }
 
 
-def recommended_policy(pool: str, now: datetime) -> Object:
+def minimal_policy(pool: str, now: datetime) -> Object:
     """Return the policy of ``docs/install.md``, with a window that has just opened."""
     window = ALWAYS_OPEN | {
         "start": f"{now - timedelta(minutes=1):%H:%M}",
         "end": f"{now + timedelta(hours=4):%H:%M}",
     }
-    spec = {
-        "nodePoolSelector": {"matchLabels": {"pool": pool}},
-        "maintenanceWindows": [window],
-        "strategy": "MoveFirst",
-        "ageThreshold": "calendar",
-        "rotateAhead": True,
-        "rotateDrifted": True,
-        "manageBudgets": True,
-        "safety": {"detachPods": True},
-        "surge": {
-            "parallelism": "10%",
-            "maxUnavailable": "10%",
-            "matchNodeRequirements": {"required": ["kubernetes.io/arch"]},
-        },
-    }
+    spec = {"nodePoolSelector": {"matchLabels": {"pool": pool}}, "maintenanceWindows": [window]}
     return policy(pool) | {"spec": spec}
