@@ -53,4 +53,4 @@ def test_status_and_plan_name_the_pdb_and_the_missed_window(app: Arrival, safety
             r"missed the window that ended at .* because PodDisruptionBudget web", text
         )
         assert "rotation in" not in text
-        assert ("set safety.detachPods: true" in text) is bool(safety)
+        assert ("remove safety.detachPods: false" in text) is bool(safety)

@@ -121,7 +121,7 @@ def test_one_page_has_the_command_while_workloads_wait_for_a_window(*, is_halted
     # Without a soak, nothing watches the Pods when the load comes.
     load = app(fail_under_load, MORNING - HOUR, apps=victims)
     arrivals = (*SHARING, WEAK_IMAGE, load, app(set_image, MORNING))
-    drift = NO_REPAIRS if is_halted else NO_OPT_IN | NO_SOAK
+    drift = NO_REPAIRS if is_halted else NO_REPAIRS | NO_SOAK
     run = play(minimal(*arrivals, until=2 * DAY + 2 * HOUR, drift=drift))
     (page,) = pages_of(run)
     assert page.alert == (HALTED if is_halted else WORKLOAD_DOWN)
