@@ -1,4 +1,4 @@
-"""Karpenter keeps the drift of a static NodePool, and of one that it patches in place, but only in windows."""
+"""Karpenter keeps the drift of a static NodePool, and of one that it patches in place, in the windows."""
 
 import json
 from collections.abc import Iterator

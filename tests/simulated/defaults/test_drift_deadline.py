@@ -1,4 +1,4 @@
-"""The drift deadline forces only what Karpenter would have forced, and only after the node has had its time."""
+"""The drift deadline forces only what Karpenter would have forced, after the node has had its time."""
 
 import pytest
 

@@ -17,9 +17,9 @@ OPENS = 2 * DAY + HOUR
 
 def cluster_of(*arrivals: Arrival, until: timedelta, **spec: object) -> Cluster:
     safety = {"holdWhile": [{"name": "alerts", "query": "ALERTS"}]}
-    features = {"strategy": "MoveFirst", "safety": safety, **spec}
+    features = surge_only({"strategy": "MoveFirst", "safety": safety, **spec})
     return replace(
-        NIGHTLY, arrivals=arrivals, duration=until, lifetime=3 * DAY, features=surge_only(features)
+        NIGHTLY, arrivals=arrivals, duration=until, lifetime=3 * DAY, features=features
     )
 
 

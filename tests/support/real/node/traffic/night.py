@@ -186,7 +186,7 @@ class Night:
             "failurePause": f"{timers.FAILURE_PAUSE}s",
             "retryBackoff": f"{timers.RETRY_BACKOFF}s",
         }
-        policy["spec"]["safety"] |= {
+        policy["spec"]["safety"] = {
             "recoveryTimeout": f"{timers.RECOVERY_TIMEOUT}s",
             "canarySoak": f"{timers.CANARY_SOAK}s",
         }
