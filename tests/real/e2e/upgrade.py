@@ -163,7 +163,7 @@ def _assert_drift_has_stayed_blocked(plane: ControlPlane, history: Recorder) -> 
 
 def _govern(driver: RotationDriver, surge: Object | None = None, **spec: object) -> None:
     """Apply a policy as the previous release stores it, and take the first step of the upgrade note."""
-    manifest = policy(driver.pool, surge=surge, **spec)
+    manifest = policy(driver.pool, name="", surge=surge, **spec)
     del manifest["spec"]["drift"]
     manifest["spec"] = surge_only(manifest["spec"], BEFORE_THE_UPGRADE)
     driver.stage.api.apply_objects(manifest)
