@@ -89,12 +89,6 @@ def test_a_failure_outside_the_incident_neither_hides_it_nor_is_hidden(tmp_path:
     check(tmp_path, story, *spans)
 
 
-def test_each_halt_of_an_older_replica_pages(tmp_path: Path) -> None:
-    story = story_of(replace(AT_REST, halt=HALT))
-    story.forget("noderotation_halt_urgent")
-    check(tmp_path, story, (range(20), [HALTED]))
-
-
 def test_a_corrected_halt_that_does_not_end_causes_a_warning(tmp_path: Path) -> None:
     story, *_ = begun(replace(DUE, halt=HALT), 2 * DAY + 10)
     samples = [{"labels": '{alertname="NodeRotationCandidatesLeft"}', "value": 1}]

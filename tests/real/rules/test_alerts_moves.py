@@ -108,11 +108,6 @@ def test_the_page_of_a_return_begins_with_what_is_down(tmp_path: Path) -> None:
     judged(tmp_path, story, {20: [WARNING, replace(page, description=present + page.description)]})
 
 
-def test_each_return_of_an_older_replica_pages(tmp_path: Path) -> None:
-    story, *_ = begun(replace(AT_REST, returns=(RETURN,)))
-    judged(tmp_path, story, {20: [returned("")]})
-
-
 def test_a_workload_that_stays_down_after_a_drain_pages(tmp_path: Path) -> None:
     down = replace(AT_REST, troubles=(TROUBLE._replace(node="", urgency=Urgency.WORKLOAD_DOWN),))
     story, *_ = begun(replace(down, present=PRESENT))
@@ -173,6 +168,22 @@ def test_a_nodepool_that_stays_unprotected_fires_a_warning(tmp_path: Path) -> No
         " `noderotation status api`.",
     )
     judged(tmp_path, story, {44: [], 45: [not_protected], 50: []})
+
+
+def test_a_drift_block_that_is_handed_back_pages(tmp_path: Path) -> None:
+    story, *_ = begun()
+    shown(story, replace(AT_REST, handing_back=True))
+    story.minutes(20)
+    shown(story, AT_REST)
+    story.minutes(2)
+    cannot_start = Fired(
+        "NodeRotationCannotStart",
+        "No rotation can start in NodePool api, so its drift block is running out.",
+        "No Drifted node of NodePool api could get a successor before its drift deadline. Within a week,"
+        " Karpenter will replace those nodes, at any hour and without a way back. Next step: run"
+        " `noderotation status api`, which names the obstacle and the end of the block.",
+    )
+    judged(tmp_path, story, {44: [], 45: [cannot_start], 50: []})
 
 
 def test_a_permission_that_stays_missing_fires_a_warning(tmp_path: Path) -> None:

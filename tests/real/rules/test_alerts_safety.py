@@ -43,7 +43,7 @@ DRIFT_LOOP = Fired(
     "Karpenter marks new nodes of NodePool api as Drifted right after launch.",
     "A node of NodePool api became Drifted within 10 minutes of its creation, and so did the node that"
     " replaced it. To avoid an endless loop, noderotation has stopped rotating drifted nodes in this"
-    " NodePool, unless the RotationPolicy sets safety.workloadChecks to Warn."
+    " NodePool."
     " To find the cause, read the Drifted condition of"
     " the newest NodeClaim. After you fix the cause, run `noderotation resume api`.",
 )

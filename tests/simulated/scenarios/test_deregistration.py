@@ -50,7 +50,7 @@ def test_two_lanes_always_leave_a_local_service_a_target(stage: Pools) -> None:
     stage.app("blue", "3")
     stage.app("green", "3")
     stage.api.apply_objects(service("web", pool="pa"))
-    stage.rotate(DELAY | {"parallelism": 2}, safety={"workloadChecks": "Warn"})
+    stage.rotate(DELAY | {"parallelism": 2})
     stage.pause(12 * MINUTE)
     assert len(stage.told("RotationCompleted")) == 2
     assert len(taken_out(stage.changes)) == 2

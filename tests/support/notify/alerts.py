@@ -18,9 +18,7 @@ OPENS = 2 * DAY + HOUR
 def cluster_of(*arrivals: Arrival, until: timedelta, **spec: object) -> Cluster:
     safety = {"holdWhile": [{"name": "alerts", "query": "ALERTS"}]}
     features = surge_only({"strategy": "MoveFirst", "safety": safety, **spec})
-    return replace(
-        NIGHTLY, arrivals=arrivals, duration=until, lifetime=3 * DAY, features=features
-    )
+    return replace(NIGHTLY, arrivals=arrivals, duration=until, lifetime=3 * DAY, features=features)
 
 
 def night_with_alert(

@@ -172,11 +172,6 @@ class Story:
         self._go_on(count, 200)
         self._length += count
 
-    def forget(self, metric: str) -> None:
-        """Remove a metric from the history so far, as if an older release had run."""
-        for name in [name for name in self._values if name.startswith(f"{metric}{{")]:
-            del self._values[name]
-
     def series(self) -> list[dict[str, str]]:
         return [
             {"series": name, "values": " ".join(values)} for name, values in self._values.items()

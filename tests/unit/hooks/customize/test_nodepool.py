@@ -49,6 +49,14 @@ def test_policies_claims_of_the_pool_and_its_nodes_in_a_rotation_come_along() ->
                     "matchExpressions": [{"key": "noderotation.io/closed", "operator": "Exists"}],
                 },
             },
+            {
+                "apiVersion": "v1",
+                "resource": "nodes",
+                "labelSelector": {
+                    "matchLabels": {"karpenter.sh/nodepool": "api"},
+                    "matchExpressions": [{"key": "noderotation.io/held", "operator": "Exists"}],
+                },
+            },
         ]
     }
 

@@ -16,7 +16,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Container
-from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
+from hooks.rotation.model.policy import InvalidPolicy, Policy, Safety, Window
 from hooks.rotation.model.records import Revision
 from hooks.rotation.model.selectors import Requirement, Selector
 from tests.support.protocol.recorded import Json, body, exchanges, syncs
@@ -106,6 +106,17 @@ def test_a_recorded_request_is_read_whole() -> None:
             chances=1,
             ready_timeout=timedelta(minutes=5),
             cooldown_after=timedelta(0),
+            move_first=True,
+            successor_pools=Selector(),
+            prefers_own_pool=True,
+            required=("kubernetes.io/arch",),
+            rotate_drifted=True,
+            drift_deadline=timedelta(hours=120),
+            repairs_outside_windows=True,
+            manage_budgets=True,
+            rotate_ahead=True,
+            drift_soak=timedelta(hours=20),
+            safety=Safety(detaches=True),
         ),
     )
     claims = {claim.name: claim for claim in read.claims}

@@ -50,11 +50,19 @@ def test_the_two_required_fields_are_enough() -> None:
         drain_estimate=None,
         provisioning_estimate=None,
         retry_backoff=timedelta(minutes=30),
-        required=(
-            "topology.kubernetes.io/zone",
-            "kubernetes.io/arch",
-            "karpenter.sh/capacity-type",
-        ),
+        move_first=True,
+        successor_pools=Selector(),
+        prefers_own_pool=True,
+        required=("kubernetes.io/arch",),
+        rotate_drifted=True,
+        drift_deadline=timedelta(hours=120),
+        repairs_outside_windows=True,
+        manage_budgets=True,
+        rotate_ahead=True,
+        by_calendar=True,
+        drift_soak=None,
+        parallelism_percent=10,
+        unavailable_percent=10,
         preferred=(),
         fallback=False,
         safety=Safety(
@@ -63,6 +71,7 @@ def test_the_two_required_fields_are_enough() -> None:
             canary_soak=timedelta(minutes=5),
             failure_threshold=1,
             managed_budgets=None,
+            detaches=True,
         ),
     )
 
@@ -76,13 +85,53 @@ def test_what_says_nothing_changes_nothing(name: str) -> None:
     assert read == parse_policy({**good()["minimal"], "metadata": {"name": name}})
 
 
-def test_the_sample_says_the_defaults() -> None:
+def test_a_policy_that_only_surges_has_no_other_feature() -> None:
     read = parse_policy(good()["sample"])
     assert read == Policy(
         name="sample",
         selector=Selector(match_labels=(("workload", "api"),)),
         windows=(READ,),
+        prefers_own_pool=True,
+        # These two have no effect without rotateDrifted.
+        drift_deadline=timedelta(hours=120),
+        repairs_outside_windows=True,
     )
+
+
+@pytest.mark.parametrize(
+    ("days", "drift", "soak", "deadline"),
+    [
+        (["Mon", "Tue", "Wed", "Thu", "Fri"], {}, 20, 120),
+        (["Mon", "Wed", "Sat"], {}, 20, 120),
+        (["Wed", "Sat"], {}, None, 120),
+        (["Sat"], {}, None, 120),
+        (["Sat"], {"soak": "48h"}, 48, 148),
+        (["Mon", "Wed", "Sat"], {"soak": "0s"}, None, 120),
+        (["Mon", "Wed", "Sat"], {"deadline": "12h"}, None, 12),
+        (["Mon", "Wed", "Sat"], {"soak": "200h", "deadline": "Never"}, 200, None),
+    ],
+)
+def test_the_soak_and_the_deadline_follow_the_windows_and_each_other(
+    days: list[str], drift: dict[str, str], soak: int | None, deadline: int | None
+) -> None:
+    spec = {"nodePoolSelector": {}, "maintenanceWindows": [WINDOW | {"days": days}], "drift": drift}
+    read = parse_policy({"metadata": {"name": "api"}, "spec": spec})
+    assert isinstance(read, Policy)
+    expected = [hours and timedelta(hours=hours) for hours in (soak, deadline)]
+    assert [read.drift_soak, read.drift_deadline] == expected
+
+
+@pytest.mark.parametrize(
+    ("surge", "lanes"),
+    [({}, 4), ({"maxUnavailable": 1}, 1), ({"maxUnavailable": 1, "parallelism": 2}, 2)],
+)
+def test_max_unavailable_of_one_means_one_node_by_default(
+    surge: dict[str, int], lanes: int
+) -> None:
+    spec = {"nodePoolSelector": {}, "maintenanceWindows": [WINDOW], "surge": surge}
+    read = parse_policy({"metadata": {"name": "api"}, "spec": spec})
+    assert isinstance(read, Policy)
+    assert read.for_nodes(40).parallelism == lanes
 
 
 def test_every_field_is_read() -> None:
@@ -119,6 +168,10 @@ def test_every_field_is_read() -> None:
         ),
         drift_soak=timedelta(hours=20),
         drift_deadline=timedelta(hours=168),
+        rotate_drifted=True,
+        repairs_outside_windows=True,
+        manage_budgets=True,
+        rotate_ahead=True,
         suspend=True,
         dry_run=True,
         ready_timeout=timedelta(minutes=90),
@@ -138,6 +191,7 @@ def test_every_field_is_read() -> None:
             recovery_timeout=timedelta(minutes=45),
             canary_soak=timedelta(0),
             failure_threshold=100,
+            detaches=True,
             hold_while=(HoldQuery("zone-down", 'up{job="kubelet"} == 0'),),
             managed_budgets=Selector(
                 match_labels=(("app.kubernetes.io/managed-by", "strimzi"),),

@@ -38,10 +38,13 @@ BASE_VALUES: Final = {
     "surge.maxUnavailable": "3%",
     "ageThreshold": "calendar",
     "drift.deadline": "13m",
+    "surge.wholeNodeReservation.enabled": False,
 }
 """The base policy has the first value of each field, except where that is invalid or turns a field off."""
-METADATA: Final = {"name", "uid", "generation", "created"}
+METADATA: Final = {"name", "uid", "generation", "created", "drift_since", "confines_drift"}
 """The attributes of a Policy that do not come from its spec."""
+WITHOUT_EFFECT: Final = {"safety.workloadChecks", "surge.wholeNodeReservation.enabled"}
+"""The fields that are accepted only because existing policies have them."""
 OF_A_SELECTOR: Final = re.compile(r"\.(matchLabels|matchExpressions\[\]\.(key|operator|values))$")
 """The standard fields of a Kubernetes label selector, which the docs do not repeat."""
 PAGE: Final = PAGES[Path("docs/reference/policy.md")]
@@ -129,6 +132,9 @@ def test_the_crd_and_the_parser_accept_the_same_fields() -> None:
 @every_field
 def test_the_parser_keeps_the_value(path: str) -> None:
     policies = [policy for _, policy in variants(path)]
+    if path in WITHOUT_EFFECT:
+        assert len(set(policies)) == 1
+        return
     needed = 1 if len(FIELDS[path].get("enum", ())) == 1 else 2
     assert len(policies) >= needed, f"Too few of TEXTS are valid for {path}."
     assert len(set(policies)) == len(policies), f"hooks/protocol/policy.py drops values of {path}."
@@ -148,7 +154,9 @@ def attributes(value: object, path: str = "") -> Iterator[tuple[str, object]]:
 
 def test_each_attribute_of_a_parsed_policy_is_set_by_some_field() -> None:
     first = dict(attributes(parsed(base())))
-    others = (dict(attributes(policy)) for path in FIELDS for _, policy in variants(path))
+    others = [dict(attributes(policy)) for path in FIELDS for _, policy in variants(path)]
+    # This spec lacks successorNodePools, and so prefers the node's own NodePool.
+    others.append(dict(attributes(parsed(base_for("strategy")))))
     changed = {
         name
         for other in others

@@ -279,9 +279,8 @@ def test_a_workload_with_many_nodes_does_not_wait_for_all_other_nodes() -> None:
     assert (sync("2h", *world).claim, week(*world)["missed"]) == ("d", [])
 
 
-@pytest.mark.parametrize("checks", ["Enforce", "Warn"])
-def test_the_other_nodes_leave_the_last_windows_to_slow_drains(checks: str) -> None:
-    rules = policy(rotateAhead=True, safety={"workloadChecks": checks})
+def test_the_other_nodes_leave_the_last_windows_to_slow_drains() -> None:
+    rules = policy(rotateAhead=True)
     plan = week(rules, pool(), *burst(6), pod("db", "a", KEPT), pod("db", "b", KEPT))
     assert plan["missed"] == []
     assert plan["rotations"][0]["start"] > at("24h")

@@ -122,7 +122,7 @@ def test_a_misspelt_keyword_is_refused_with_a_hint() -> None:
         (on(["Sat", "Sun"]), "720h", 1.43, ["set ageThreshold to calendar"]),
         (on(["Sat"], **CALENDAR), "480h", 2.86, ["add Mon to maintenanceWindows[0].days"]),
         (on(DAYS, minRotationChances=3, **CALENDAR), "108h", 2.25, ["set minRotationChances to 2"]),
-        (on(DAYS, "00:00-24:00", **CALENDAR), "336h", 1.02, []),
+        (on(DAYS, "00:00-24:00", **CALENDAR), "336h", 1.33, []),
         (on(["Sat"], **CALENDAR), "336h", 2, ["raise expireAfter to 510h"]),
         (on(DAYS), "Never", None, []),
     ],
@@ -149,7 +149,7 @@ def test_the_stated_life_is_the_planned_one(days: list[str], life: str, age: str
 
 
 def test_plan_recommends_the_calendar_where_it_saves_a_tenth() -> None:
-    advice, nodes = "set ageThreshold to calendar", [node(f"n{n}", "300h") for n in range(30)]
+    advice, nodes = "set ageThreshold to calendar", [node(f"n{n}", "300h") for n in range(45)]
     assert f"{advice}." in run("plan --all", on(WEEKDAYS), pool(), nodes[0]).stdout
     assert (
         f"{advice} and set rotateAhead to true."
@@ -222,8 +222,8 @@ def failed(name: str, left: str, when: str) -> Object:
     return node(name, left, marks=ours(state="failed", failed_at=at(when), retry_count="3"))
 
 
-@pytest.mark.parametrize(("left", "attempt"), [("20h", "5h25m"), ("44h", "29h")])
-def test_only_the_last_window_cuts_a_backoff_short(left: str, attempt: str) -> None:
+@pytest.mark.parametrize(("left", "attempt"), [("20h", "5h25m"), ("44h", "6h15m")])
+def test_the_last_window_cuts_a_backoff_shorter_than_the_others(left: str, attempt: str) -> None:
     world = (policy("05:00-06:30"), pool(), failed("a", left, "5h15m"))
     waiting = sync("5h20m", *world)
     assert waiting.reason is Reason.BACKING_OFF

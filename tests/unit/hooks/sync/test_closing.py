@@ -445,7 +445,7 @@ REOPENINGS: dict[str, Callable[[World], object]] = {
     "cannot add a node": lambda world: world.pool["spec"].update(replicas=1),
     "Karpenter cannot": _not_ready,
     "cannot start": lambda world: scene.mark(
-        world.claims[0], state="failed", failed_at=NOW, retry_count="4"
+        world.claims[0], state="failed", failed_at=NOW, retry_count="4", moved_in_vain="true"
     ),
     "cannot start within": lambda world: world.claims[0]["metadata"].update(
         creationTimestamp=YOUNG

@@ -18,8 +18,7 @@ NEARLY_DUE = "2026-11-17T20:30:00Z"
 
 def drifted_pool(*apps: str, first_created: str = YOUNG, **spec: Any) -> Run:
     """Return a NodePool with one drifted node for each of ``apps``, in which each letter is a workload."""
-    # The canary would keep a second rotation from starting.
-    usual = {"rotateDrifted": True, "parallelism": 2, "safety": {"workloadChecks": "Warn"}}
+    usual = {"rotateDrifted": True, "parallelism": 2, "safety": {"canarySoak": "0s"}}
     world, pods = World(policies=[policy("api", labels=None, **usual | spec)]), []
     for number, letters in enumerate(apps):
         name = f"n{number:02}"
@@ -27,6 +26,10 @@ def drifted_pool(*apps: str, first_created: str = YOUNG, **spec: Any) -> Run:
         set_drifted(world.claims[-1], "2026-11-29T18:00:00Z")
         world.nodes.append(node(name))
         pods += [replica(letter, name) for letter in letters]
+    # Without a node that proves the revision, the canary would keep a second rotation from starting.
+    world.claims.append(nodeclaim("proven", created=YOUNG))
+    world.nodes.append(node("proven"))
+    pods.append(replica("z", "proven"))
     return Run(Journey("order", lambda: with_replicas(world, *pods)))
 
 

@@ -15,6 +15,7 @@ from tests.support.checkout import FIXTURES
 from tests.support.hook_calls.fixtures import ROTATIONPOLICY, load, paths
 from tests.support.objects.world import Json
 from tests.support.protocol.policies import FORMATS, schema
+from tests.support.seed_settings import surge_only
 from tests.support.servers.policy_hook import answer, unknown
 
 RECORDING = FIXTURES / "metacontroller" / "policy-status.jsonl"
@@ -140,6 +141,7 @@ def test_the_recorded_request_is_understood_once_it_has_the_policies_too() -> No
         request = json.loads(line)["request"]
         with pytest.raises(ShapeError, match=r"^related\.RotationPolicy\..*: is missing$"):
             answer(request, call("idle").now)
+        request["parent"]["spec"] = surge_only(request["parent"]["spec"])
         policies = {"all": request["parent"]}
         request["related"][names.ROTATIONPOLICY_GROUP] = policies
         status = answer(request, datetime(2026, 11, 29, 20, 18, 30, tzinfo=UTC))["status"]

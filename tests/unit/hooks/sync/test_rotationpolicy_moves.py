@@ -12,6 +12,7 @@ from hooks.rotation.reports.move_events import describe_refusals
 from hooks.rotation.reports.ready_condition import MAX_MESSAGE_LENGTH
 from hooks.rotation.state.records import to_annotation
 from tests.support.protocol.policies import schema
+from tests.support.seed_settings import surge_only
 from tests.support.servers.halts import RETURN
 from tests.support.servers.policy_hook import answer, unknown
 
@@ -23,7 +24,9 @@ def status(
     annotations: dict[str, str], strategy: str = "MoveFirst", shown: Any = None, at: datetime = NOW
 ) -> Any:
     """Return the status of a policy whose only NodePool has these annotations."""
-    spec = {"nodePoolSelector": {}, "maintenanceWindows": [WINDOW], "strategy": strategy}
+    spec = surge_only(
+        {"nodePoolSelector": {}, "maintenanceWindows": [WINDOW], "strategy": strategy}
+    )
     policy = {"metadata": {"name": "nightly", "generation": 1}, "spec": spec}
     pool = {
         "metadata": {"name": "api", "uid": "uid", "annotations": annotations},

@@ -21,7 +21,7 @@ from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
 from hooks.rotation.model.parsed import Malformed, ParsedTime
-from hooks.rotation.model.policy import Exclusion
+from hooks.rotation.model.policy import DEFAULT_POLICY, Exclusion
 from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import VerificationRecord
@@ -104,27 +104,45 @@ UNREADY = [
 
 
 def test_a_surge_is_ready() -> None:
-    assert surge_ready(READY, {"api"}, OLD) is None
+    assert surge_ready(READY, {"api"}, DEFAULT_POLICY, OLD, None) is None
     other_taint = replace(HOST, taints=(Taint("dedicated", "NoSchedule", "db"),))
-    assert surge_ready(replace(READY, nodes=(other_taint,)), {"api"}, OLD) is None
+    assert (
+        surge_ready(replace(READY, nodes=(other_taint,)), {"api"}, DEFAULT_POLICY, OLD, None)
+        is None
+    )
+
+
+@pytest.mark.parametrize(
+    ("move_first", "why"), [(True, None), (False, Reason.PLACEHOLDER_NOT_RUNNING)]
+)
+def test_only_a_move_accepts_a_placeholder_that_lacks_its_image(
+    move_first: bool, why: Reason | None
+) -> None:
+    (pod,) = READY.pods
+    live = replace(READY, pods=(replace(pod, phase="Pending", problem="ImagePullBackOff"),))
+    policy = replace(DEFAULT_POLICY, move_first=move_first)
+    assert surge_ready(live, {"api"}, policy, OLD, None) is why
 
 
 @pytest.mark.parametrize(("live", "why"), UNREADY)
 def test_a_surge_is_not_ready(live: Live, why: Reason) -> None:
-    assert surge_ready(live, {"api"}, OLD) is why
+    assert surge_ready(live, {"api"}, DEFAULT_POLICY, OLD, None) is why
     assert why.traits.on_delete is OnDelete.STEP_BACK
 
 
 @pytest.mark.parametrize("owner", [None, "of-another-time"])
 def test_a_node_that_names_no_owner_is_that_of_the_claim_that_says_so(owner: str | None) -> None:
     live = replace(READY, nodes=(replace(HOST, owner_claim=owner),))
-    assert surge_ready(live, {"api"}, OLD, "new") is None
+    assert surge_ready(live, {"api"}, DEFAULT_POLICY, OLD, "new") is None
     for claims in (
         (OLD,),
         (OLD, replace(NEW, node_name="node-x")),
         (OLD, replace(NEW, deleting_since=NOW)),
     ):
-        assert surge_ready(replace(live, claims=claims), {"api"}, OLD, "new") is Reason.HOST_LEAVING
+        assert (
+            surge_ready(replace(live, claims=claims), {"api"}, DEFAULT_POLICY, OLD, "new")
+            is Reason.HOST_LEAVING
+        )
 
 
 # --- the delete ---

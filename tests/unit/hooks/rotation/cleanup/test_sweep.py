@@ -156,6 +156,9 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "hold",
             "waiting",
             "registered-since",
+            "drift-since",
+            "no-successor",
+            "patches-in-place",
             "ahead-until",
         )
     }

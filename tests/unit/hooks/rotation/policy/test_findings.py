@@ -211,7 +211,7 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
                     "OverrideNonPositive",
                     (
                         "ageThreshold is -1h, but must be greater than zero. Set ageThreshold to a "
-                        "positive duration, or to auto."
+                        "positive duration, or remove it."
                     ),
                 )
             ],
@@ -225,7 +225,7 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
                     "OverrideNonPositive",
                     (
                         "ageThreshold is 0s, but must be greater than zero. Set ageThreshold to a "
-                        "positive duration, or to auto."
+                        "positive duration, or remove it."
                     ),
                 )
             ],
@@ -398,7 +398,7 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             "ZoneNotReplicated",
             "surge.matchNodeRequirements.required does not list topology.kubernetes.io/zone. A Pod "
             "keeps its zone only for a PersistentVolume, a topology spread or an affinity, and cannot go "
-            "back if it fails in another zone. Add that label, or set strategy: MoveFirst.",
+            "back if it fails in another zone. Add that label, or use the default strategy.",
         ),
         pytest.param(
             WORKED,
@@ -551,7 +551,7 @@ def test_limits_without_room(limit: dict[str, int], used: dict[str, int], *, is_
 
 
 @pytest.mark.parametrize(
-    ("cpus", "advice"), [(0, "selects another NodePool"), (8, "Raise spec.limits")]
+    ("cpus", "advice"), [(0, "another NodePool has room"), (8, "Raise spec.limits")]
 )
 def test_limits_matter_only_if_no_other_nodepool_has_room(cpus: int, advice: str) -> None:
     full = replace(POOL, limits={"cpu": Fraction(cpus)}, used={"cpu": Fraction(8)})

@@ -23,7 +23,7 @@ RESERVED = Requirement("karpenter.sh/capacity-type", "In", ("reserved",))
     [
         (POLICY, POOL, []),
         (POLICY, replace(POOL, auto_mode=True, built_in=True), ["BuiltInNodePool"]),
-        (POLICY, replace(POOL, drift_is_held=True), ["DriftedNodesStay"]),
+        (POLICY, replace(POOL, drift_is_blocked_by_user=True), ["DriftedNodesStay"]),
         (POLICY, replace(POOL, nodes_opt_out=True), ["NodesOptOut"]),
         (POLICY, replace(POOL, static=True), ["StaticNodePool"]),
         (replace(POLICY, fallback=True), replace(POOL, static=True), []),

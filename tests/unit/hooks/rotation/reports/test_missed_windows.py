@@ -49,7 +49,7 @@ def test_nothing_is_reported_without_a_lost_window() -> None:
         ("3h31m", policy(), pool(), A),
         ("3h", policy(dryRun=True), pool(), A),
         ("3h2m", new, pool(), A),
-        ("3h", policy(ageThreshold="calendar"), pool(), node("a", "60h")),
+        ("3h", policy(ageThreshold="calendar", maxAge="336h"), pool(), node("a", "60h")),
         ("3h", policy(exclusions=[{"start": at("0s"), "end": at("4h")}]), pool(), A),
         ("3h30s", policy(), pool(marks=ours(due_before=at("3h20s"))), node("a", "300h")),
         ("3h5m", policy(), pool(marks=ours(due_before=at("3h4m"))), node("a", "300h")),

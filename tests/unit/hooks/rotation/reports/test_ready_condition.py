@@ -228,7 +228,7 @@ def test_a_message_stays_readable() -> None:
             replace(POLICY, age_threshold=timedelta(0)),
             (
                 "ageThreshold is 0s, but must be greater than zero. Set ageThreshold to a positive "
-                "duration, or to auto."
+                "duration, or remove it."
             ),
         ),
     ],
