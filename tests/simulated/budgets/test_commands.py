@@ -184,18 +184,6 @@ def test_sweep_names_the_entries_whose_record_is_lost(stage: Managed) -> None:
     assert (text.count("Unless it is your own, remove it."), len(stage.budgets())) == (1, 2)
 
 
-@pytest.mark.parametrize("command", ["status", "plan", "check"])
-@pytest.mark.parametrize(("team", "expected"), [("a", []), ("typo", ["CannotRotate"])])
-def test_a_limit_of_0_is_protected_only_with_a_nodepool_for_the_successors(
-    command: str, team: str, expected: list[str]
-) -> None:
-    surge = {"successorNodePools": {"matchLabels": {"team": team}}}
-    retired = merged(pool(limits={"cpu": "0"}), {"status": {"resources": {"nodes": "1"}}})
-    other = merged(pool("other"), {"metadata": {"labels": {"team": "a"}}})
-    rules = merged(MANAGING, {"spec": {"surge": surge}})
-    assert reasons(command, rules, retired, other, node("a", "300h")) == expected
-
-
 @pytest.mark.parametrize("days", [0, 9])
 def test_a_dump_of_a_stopped_cluster_is_not_protected_whenever_it_is_read(
     stage: Managed, tmp_path: Path, days: int

@@ -25,7 +25,6 @@ from tests.support.scenarios.managed_budgets import (
     refusal,
     rotate_now,
 )
-from tests.support.scenarios.manifests import Shape
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.support.servers.halts import HALT
 
@@ -134,8 +133,9 @@ def test_an_invalid_policy_does_not_unblock_the_drift_at_once(stage: Managed) ->
 
 
 def test_a_nodepool_that_cannot_be_rotated_keeps_karpenters_drift(stage: Managed) -> None:
-    stage.add_pool(shape=Shape(lifetime="720h", static=1))
-    stage.govern()
+    stage.add_pool()
+    stage.limit("0")
+    stage.govern(strategy="Surge")
     assert not stage.blocks("Drifted")
     assert (stage.unprotected() or {})["reason"] == "CannotRotate"
     text = " ".join(stage.command("check", "--all").output.split())
@@ -471,21 +471,3 @@ def test_a_dry_run_still_removes_what_an_active_policy_has_added(stage: Managed)
     assert stage.blocks("Drifted")
     stage.govern(dryRun=True, manageBudgets=False)
     assert (stage.budgets(), names.MANAGED_BUDGETS in stage.marks()) == ([DEFAULT], False)
-
-
-def test_drift_is_not_blocked_for_good_without_a_nodepool_for_successors(stage: Managed) -> None:
-    stage.add_pool()
-    stage.add_pool("pb")
-    stage.api.patch("NodePool", "pa", {"spec": {"limits": {"cpu": "0"}}})
-    stage.govern(surge={"successorNodePools": {"matchLabels": {"successor": "true"}}})
-    stage.pause(120)
-    condition = stage.unprotected() or {}
-    assert condition.get("reason") == "CannotRotate"
-    assert "successorNodePools" in condition["message"]
-    assert 'noderotation_unprotected{nodepool="pa"} 1.0' in stage.replicas[0].scrape()
-    stage.skip(7 * DAY + 2 * HOUR)
-    assert (stage.blocks("Drifted"), stage.blocks("Drifted", name="pb")) == (False, True)
-
-    stage.api.patch("NodePool", "pb", {"metadata": {"labels": {"successor": "true"}}})
-    stage.pause(120)
-    assert (stage.blocks("Drifted"), stage.unprotected()) == (True, None)

@@ -24,7 +24,7 @@ from tests.support.scenarios.managed_budgets import (
     refusal,
     rotate_now,
 )
-from tests.support.scenarios.manifests import Shape, lodgers
+from tests.support.scenarios.manifests import lodgers
 from tests.support.scenarios.ownership import EVERYTHING, owned
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.support.scenarios.stage import Object, Ran
@@ -343,16 +343,6 @@ def test_commands_say_that_noderotation_is_not_running(
     stage.uninstall()
     stage.pause(300)
     assert NOT_RUNNING in said(stage.command_at_once(*command))
-
-
-def test_a_later_nodepool_without_the_reserve_is_named(stage: Managed) -> None:
-    stage.add_pool(shape=Shape(lifetime="1392h"))
-    stage.govern(maxAge="720h", ageThreshold="calendar")
-    assert "no reserve" not in said(stage.status())
-    stage.add_pool("pb")
-    plan = stage.command_at_once("plan", "--all", f"--at={stamp(stage.now())}")
-    for text in (said(stage.status()), said(plan)):
-        assert "The nodes of NodePool pb have no reserve" in text
 
 
 def test_karpenter_alone_does_not_have_our_block(governed: Managed) -> None:

@@ -95,7 +95,10 @@ def test_drift_is_handed_back_with_a_page_if_no_attempt_can_start(
     assert (stage.gauge("drift_handing_back"), stage.blocks("Drifted")) == (1, True)
     assert (stage.unprotected() or {})["reason"] == "CannotRotate"
     stage.play(7 * DAY)
-    assert (stage.gauge("drift_handing_back"), stage.blocks("Drifted")) == (0, False)
+    assert stage.gauge("drift_handing_back") == 0
+    # Karpenter's drift may exceed the limits by one node. The block returns once no node is Drifted.
+    is_patched = obstacle is FULL
+    assert (stage.images() == {"second"}, stage.blocks("Drifted")) == (is_patched, is_patched)
 
 
 def test_a_fix_during_the_page_keeps_the_block(stage: WindowsOnly) -> None:
