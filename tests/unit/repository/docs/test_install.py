@@ -31,6 +31,12 @@ def test_the_policy_of_a_page_has_only_a_selector_and_windows(page: str) -> None
     assert isinstance(parse_policy(manifest), Policy)
 
 
+def test_so_has_the_policy_of_the_readme() -> None:
+    (manifest,) = map(yaml.safe_load, blocks("README.md", "yaml"))
+    assert manifest["spec"].keys() == MINIMAL
+    assert isinstance(parse_policy(manifest), Policy)
+
+
 def test_so_has_the_policy_in_the_example_of_values() -> None:
     (values,) = map(yaml.safe_load, blocks(OPTIONS, "yaml", "Values"))
     assert [spec.keys() for spec in values["policies"].values()] == [MINIMAL]

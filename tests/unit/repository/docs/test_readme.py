@@ -23,7 +23,7 @@ def simulated(heading: str, measure: str) -> list[str]:
 
 def test_the_first_screen_says_how_to_try_install_and_test_it() -> None:
     first_screen = "\n".join(README.splitlines()[:24])
-    for command in ("make demo", "make test", "helm install", "--apply"):
+    for command in ("make demo", "make test", "helm install", "kubectl apply"):
         assert command in first_screen
     assert re.findall(r"(?m)^## (.*)", README)[:3] == ["The policy", "Results", "Limits"]
 
