@@ -2,15 +2,13 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any
 
 from hooks import names
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
 from hooks.rotation.policy.windows import Windows, day_names, format_clock
-
-DEFAULT_WINDOW: Final = Window("UTC", frozenset(range(7)), 2 * 60, 6 * 60)
-"""The maintenance window that the commands propose for a NodePool that has none."""
+from noderotation.forecast.nightly import DEFAULT_WINDOW
 
 
 def window_fields(window: Window) -> dict[str, Any]:

@@ -10,8 +10,8 @@ from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from noderotation.forecast.defaults import DEFAULT_WINDOW
 from noderotation.forecast.model.engine import causes
+from noderotation.forecast.nightly import DEFAULT_WINDOW
 from noderotation.forecast.ownership import KUBECTL
 from noderotation.forecast.suggest.drafts import Draft
 from noderotation.forecast.suggest.problems import MORE_HOURS, Problem

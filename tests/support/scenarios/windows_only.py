@@ -81,7 +81,7 @@ class WindowsOnly(Managed):
 
     def deploy(self, name: str, annotations: Object | None = None, **spec: object) -> None:
         """Create a Deployment whose only Pod needs a node of its own."""
-        deployment = lodgers("pa", name, "2500m", **spec)
+        deployment = lodgers("pa", name, "2500m", 1, **spec)
         deployment["spec"]["template"]["metadata"]["annotations"] = annotations or {}
         self.api.apply_objects(deployment)
         self.pause(90)

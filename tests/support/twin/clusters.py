@@ -85,8 +85,6 @@ class Cluster:
     duration: timedelta = 16 * DAY
     lifetime: timedelta = 14 * DAY
     """The NodePools' ``expireAfter``."""
-    sizes: Sequence[int] = (4,)
-    """The CPUs of the instance types among which Karpenter may choose."""
     grace: timedelta | None = HOUR
     consolidation: str = "WhenEmpty"
     consolidate_after: str = "5m"
@@ -97,6 +95,8 @@ class Cluster:
     days: Sequence[str] = ("Wed", "Sat")
     hours: tuple[int, int] = (1, 5)
     exclusion: Period | None = None
+    sizes: Sequence[int] = (4,)
+    """The CPUs of the instance types among which Karpenter may choose."""
     features: Object = field(default_factory=dict)
     """The fields of the policy's ``spec`` beside its selector and its windows."""
     graceful_drain: bool = False
@@ -137,7 +137,7 @@ class Cluster:
     def deregistration(self) -> timedelta:
         """How long each rotation must wait for the load balancers."""
         delay = self.features.get("surge", {}).get("deregistrationDelay", "0m")
-        return int(delay.removesuffix("m")) * MINUTE * (self.spec["strategy"] != "Recreate")
+        return int(delay.removesuffix("m")) * MINUTE * bool(self.spec["strategy"] != "Recreate")
 
     @property
     def max_age(self) -> timedelta | None:

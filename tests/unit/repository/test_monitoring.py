@@ -130,6 +130,7 @@ def test_a_placeholder_is_let_in_to_by_nobody() -> None:
 def test_how_grave_each_alert_is() -> None:
     assert {name: rule["labels"] for name, rule in ALERTS.items()} == {
         "NodeRotationHalted": {"severity": "critical"},
+        "NodeRotationCannotStart": {"severity": "critical"},
         "NodeRotationMoveReturned": {"severity": "critical"},
         "NodeRotationWorkloadDown": {"severity": "critical"},
         "NodeRotationWorkloadFailed": {"severity": "warning"},

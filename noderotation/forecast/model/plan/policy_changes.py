@@ -11,9 +11,9 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import failure_pause
 from hooks.rotation.policy.windows import format_clock
-from noderotation.forecast.defaults import minimal_policy
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.nightly import NIGHTLY_POLICY
 
 SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
 _QUEUED: Final = SHORT_OF_TIME | {Reason.EXCLUDED, Reason.FROZEN}
@@ -29,7 +29,7 @@ TESTED_CAUSES: Final = _DUE_TOO_LATE | _JOBS | _FAILURES | _STATIC
 _MINUTES_PER_DAY: Final = 24 * 60
 _EVERY_DAY: Final = frozenset(range(7))
 _MAX_PARALLELISM: Final = 10
-DEFAULT_SHARE: Final = minimal_policy().unavailable_percent
+DEFAULT_SHARE: Final = NIGHTLY_POLICY.unavailable_percent
 """The default of ``surge.maxUnavailable``, in percent."""
 SHORT_PAUSE: Final = timedelta(minutes=2)
 

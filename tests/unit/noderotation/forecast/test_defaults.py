@@ -4,6 +4,8 @@ import pytest
 
 from hooks import names
 from hooks.rotation.disruption.protection import PERMISSION_MISSING
+from noderotation.forecast.defaults import minimal_policy
+from noderotation.forecast.nightly import NIGHTLY_POLICY
 from tests.support.forecast.advice import findings, said, with_template
 from tests.support.forecast.dumps import (
     KEPT,
@@ -86,7 +88,13 @@ def forced_on(nodepool: Object, **spec: object) -> list[str]:
     since = {"type": "Drifted", "status": "True", "lastTransitionTime": at("-168h")}
     status = old["items"][0]["status"]
     status["conditions"] = [*status["conditions"], since]
-    plan = planned(minimal(**spec), nodepool, old, pod("db", "a", KEPT), flags="--for 14d")
+    plan = planned(
+        minimal("02:00-03:00", "UTC", **spec),
+        nodepool,
+        old,
+        pod("db", "a", KEPT),
+        flags="--for 14d",
+    )
     return [each["start"] for each in plan["rotations"]]
 
 
@@ -162,3 +170,7 @@ def test_only_a_setting_that_the_user_has_written_is_reported_as_ignored() -> No
     assert run("check", *world).exit_code == 0
     for command in ("check", "status"):
         assert "workloadChecks: Warn has no effect" in said(command, *world)
+
+
+def test_the_policy_that_the_model_proposes_has_the_defaults() -> None:
+    assert minimal_policy() == NIGHTLY_POLICY

@@ -160,7 +160,7 @@ def test_suggest_gives_the_choice_only_to_weighted_nodepools(
 ) -> None:
     after, _ = follow([*pools, *NODES])
     surges = {name: specs(after)[own].get("surge") for name, own in governing(*after).items()}
-    expected = {"successorNodePools": {}} if SPOT in pools else None
+    expected: object = {"successorNodePools": {}} if SPOT in pools else None
     assert all(each == expected for each in surges.values())
     assert "api" in surges
     assert specs(after, "NodePool")["api"].get("limits") == pools[0]["spec"].get("limits")
