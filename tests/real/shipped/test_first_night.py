@@ -3,7 +3,7 @@
 import json
 import re
 from contextlib import ExitStack
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
@@ -28,9 +28,8 @@ from tests.support.real.shipped.shell import Shell, blocks
 from tests.support.real.shipped.single_replicas import IMAGE, create_pool, outages, release_image
 from tests.support.waiting import wait_until
 
-UNTIL_THE_WINDOW = timedelta(minutes=3)
-KARPENTERS_CHANCE = timedelta(seconds=30)
-"""Karpenter looks for Drifted nodes every ten seconds."""
+UNTIL_THE_WINDOW = timedelta(seconds=100)
+"""Rounded down to a minute, this leaves Karpenter at least four of its searches for Drifted nodes."""
 SHORTER_WAITS = {
     "safety": {"canarySoak": "5s", "recoveryTimeout": "60s"},
     "surge": {"cooldownAfter": "0s"},
@@ -39,18 +38,13 @@ SHORTER_WAITS = {
 """The defaults would take a day. The test sets these only after both moves have begun."""
 
 
-def apply_policy(user: Shell) -> datetime:
-    """Apply the page's policy with a window that opens in a few minutes, and return when it opens."""
-    zone = zone_at(NOON)
-    opens = (datetime.now(ZoneInfo(zone)) + UNTIL_THE_WINDOW).replace(second=0, microsecond=0)
+def apply_policy(user: Shell, opens: datetime) -> None:
+    """Apply the page's policy, with a window of four hours from that time."""
+    commands = blocks(START, "sh", "Install")[2].replace("Europe/Berlin", str(opens.tzinfo))
+    spec = yaml.safe_load(commands.split("END\n")[1])["spec"]
+    assert spec.keys() == {"nodePoolSelector", "maintenanceWindows"}
     window = f'start: "{opens:%H:%M}", end: "{opens + timedelta(hours=4):%H:%M}"'
-    commands = blocks(START, "sh", "Install")[2].replace("Europe/Berlin", zone)
-    assert yaml.safe_load(commands.split("END\n")[1])["spec"].keys() == {
-        "nodePoolSelector",
-        "maintenanceWindows",
-    }
     user.run(re.sub(r'start: "\S+", end: "\S+"', window, commands))
-    return opens
 
 
 def test_a_good_image_waits_for_the_window_and_a_bad_one_goes_back_and_pages(
@@ -72,23 +66,23 @@ def test_a_good_image_waits_for_the_window_and_a_bad_one_goes_back_and_pages(
         old_good, old_bad = good.claims(), bad.claims()
         assert (len(old_good), len(old_bad)) == (2, 2)
 
-        opens = apply_policy(user)
+        zone = ZoneInfo(zone_at(NOON))
+        apply_policy(user, datetime.now(zone).replace(hour=2, minute=0))
         release_image(good, {"example.com/image": "2"})
         release_image(bad, {REJECTED_IMAGES: IMAGE})
-        assert datetime.now(UTC) + KARPENTERS_CHANCE < opens, (
-            "The machine is too slow for this test."
-        )
         checks = json.loads(user.run("noderotation doctor --output json || :"))["checks"]
         assert [each for each in checks if each["status"] != "passed"] == []
         assert {"alerts", "protections-off"} <= {each["check"] for each in checks}
 
+        opens = (datetime.now(zone) + UNTIL_THE_WINDOW).replace(second=0, microsecond=0)
+        apply_policy(user, opens)
         wait_until(
             "a Pod fails on the bad image, and the good image is on its way",
             lambda: (
                 any(map(is_rejected, api.find("Pod", labelSelector="pool=bad")))
                 and good.claims() != old_good
             ),
-            UNTIL_THE_WINDOW.total_seconds() + LONGEST,
+            UNTIL_THE_WINDOW.total_seconds() + 2 * LONGEST,
         )
         api.patch("RotationPolicy", "nightly", {"spec": SHORTER_WAITS})
         wait_until("the move goes back", lambda: bool(returns_of(bad.pool())), 2 * LONGEST)
