@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -29,7 +30,7 @@ from tests.support.waiting import wait_until
 
 WEEK = timedelta(weeks=1)
 """Longer than the default drift deadline, which the policy gains with the upgrade."""
-TWO_SYNCS = 130.0
+NEXT_SYNC = 70.0
 """Metacontroller syncs an idle NodePool once a minute."""
 
 
@@ -56,6 +57,14 @@ def apply_old_policy(user: Shell) -> None:
     }
     policy = {"apiVersion": "noderotation.io/v1alpha1", "kind": "RotationPolicy", "spec": spec}
     user.run("kubectl apply -f -", json.dumps(policy | {"metadata": {"name": "nightly"}}))
+
+
+def approach_the_end_of_the_window(world: World) -> None:
+    """Let the window end in half an hour. A node past its deadline is forced only that late."""
+    (window,) = world.api.get("RotationPolicy", "nightly")["spec"]["maintenanceWindows"]
+    end = datetime.now(ZoneInfo(window["timezone"])) + timedelta(minutes=30)
+    spec = {"maintenanceWindows": [window | {"end": f"{end:%H:%M}"}]}
+    world.api.patch("RotationPolicy", "nightly", {"spec": spec})
 
 
 def drifted_since(world: World) -> list[datetime]:
@@ -109,7 +118,6 @@ def test_the_move_finishes_and_no_pod_is_forced_in_the_first_night(
             lambda: bool(annotation(held.pool(), names.DRIFT_SINCE)),
             LONGEST,
         )
-        upgraded = time.monotonic()
         assert kubelet.running[HOOKS][0] != old_server
         assert list(anchors(moving.pool()).values()) == [old]
 
@@ -120,7 +128,8 @@ def test_the_move_finishes_and_no_pod_is_forced_in_the_first_night(
                 2 * LONGEST,
             )
             assert annotation(moving.pool(), names.LAST_ROTATION_AT)
-            time.sleep(max(0.0, upgraded + TWO_SYNCS - time.monotonic()))
+            approach_the_end_of_the_window(held)
+            time.sleep(NEXT_SYNC)
             assert (held.claims(), drifted_since(held)) == (kept, [last_week])
             assert not anchors(held.pool())
             assert not is_leaving(held.claim(kept[0]))
