@@ -174,3 +174,9 @@ def test_only_a_setting_that_the_user_has_written_is_reported_as_ignored() -> No
 
 def test_the_policy_that_the_model_proposes_has_the_defaults() -> None:
     assert minimal_policy() == NIGHTLY_POLICY
+
+
+def test_a_limit_of_0_allows_no_rotation_even_if_the_sizes_of_the_nodes_are_unknown() -> None:
+    claim = node("a", "50h")["items"][0]
+    plan = planned(minimal(), pool(limits={"cpu": "0"}), claim)
+    assert (plan["rotations"], [each["nodeClaim"] for each in plan["missed"]]) == ([], ["a"])
