@@ -131,7 +131,7 @@ UNPROTECTED: Final = _gauge(
 )
 HANDING_BACK: Final = _gauge(
     "drift_handing_back",
-    "1 while the drift block runs out, because no rotation could start by the drift deadline.",
+    "1 while Drifted nodes are left to Karpenter, because no rotation could start by their deadline.",
 )
 LONG_HOLD: Final = _gauge(
     "long_hold", "1 while a hold has lasted for a whole maintenance window, or for a day."

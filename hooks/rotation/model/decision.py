@@ -189,7 +189,7 @@ class PoolGauges:
     unprotected: bool = False
     """Whether the NodePool lacks disruption budgets that its policy relies on. A dry run relies on none."""
     handing_back: bool = False
-    """Whether the drift block is running out, because no rotation could start by the drift deadline."""
+    """Whether Drifted nodes are left to Karpenter, because no rotation could start by their deadline."""
     drift_loop: bool = False
     ahead: int = 0
     """The number of NodeClaims that are planned to be rotated before they are due."""

@@ -12,7 +12,6 @@ from typing import Final
 
 from hooks.rotation.context import View
 from hooks.rotation.disruption.protection import protection_gaps
-from hooks.rotation.disruption.unrenewed import block_end
 from hooks.rotation.model.decision import Decision, PoolGauges, Trouble, Urgency
 from hooks.rotation.model.durations import SECOND, ZERO, elapsed
 from hooks.rotation.model.holds import Hold
@@ -78,7 +77,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if pool.is_frozen(view.now) else None,
         unprotected=_is_unprotected(view),
-        handing_back=bool(pool.no_successor and block_end(pool, view.now)),
+        handing_back=bool(pool.no_successor),
         drain_stuck=decision.reason is Reason.DRAIN_STUCK,
         retry_count=max(
             (claim.retry_count for claim in claims if isinstance(claim.retry_count, int)), default=0

@@ -147,9 +147,6 @@ def record_delete_decision(lane: Lane, started: datetime | None, now: datetime) 
     took.
     """
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
-    if lane.waiting is not None:
-        # The annotation is left from an earlier rotation.
-        changes[names.WAITING] = None
     # Callers also use this function to restore lost annotations, so times that are already recorded are
     # kept.
     if names.DRAINING_AT not in lane.leftovers:

@@ -10,9 +10,9 @@ import pytest
 
 from hooks import names
 from hooks.cluster import transport
-from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
 from noderotation.simulator.cluster.metacontroller.webhook import Reply
-from tests.support.scenarios.managed_budgets import DAY, DEFAULT, EVENING, HOUR, refusal
+from tests.support.scenarios.managed_budgets import DAY, DEFAULT, EVENING, HOUR, STOP_ALL, refusal
 from tests.support.scenarios.manifests import Shape
 from tests.support.scenarios.policies import stamp
 from tests.support.scenarios.windows_only import WindowsOnly, is_in_window
@@ -90,6 +90,30 @@ def test_karpenter_may_heal_a_static_nodepool_by_day(stage: WindowsOnly) -> None
     stage.pause(1800)
     assert stage.images() == {"fixed"}
     assert stage.outage - before < timedelta(minutes=10)
+
+
+def test_so_it_may_if_only_one_app_has_failed_since_last_night(stage: WindowsOnly) -> None:
+    stage.create_pool(shape=Shape(static=1, lifetime="2160h"))
+    stage.deploy_image("victim", "1", "old")
+    stage.deploy_image("neighbour", "1", "work")
+    stage.write_policy()
+    recall = stage.mark_new_nodes(REJECTED_IMAGES, "old")
+    stage.release_image("bad")
+    stage.play(DAY + 8 * HOUR)
+    before = stage.outage
+    recall()
+    stage.release_image("fixed")
+    stage.pause(1800)
+    assert before > 12 * HOUR
+    assert stage.outage - before < timedelta(minutes=10)
+
+
+def test_a_users_schedule_that_excludes_the_windows_decides_alone(stage: WindowsOnly) -> None:
+    static_pool(stage)
+    stage.set_budgets(DEFAULT, STOP_ALL | {"schedule": "0 17 * * *", "duration": "16h"})
+    stage.release_image()
+    stage.play(DAY)
+    assert (stage.images(), [at.hour for at, _ in stage.drains]) == ({"second"}, [9])
 
 
 def test_a_block_of_the_user_is_reported(stage: WindowsOnly) -> None:

@@ -3,7 +3,7 @@
 import pytest
 
 from hooks import names
-from tests.support.scenarios.managed_budgets import DAY, DEFAULT, HOUR, STOP_ALL
+from tests.support.scenarios.managed_budgets import DAY, DEFAULT, EVENING, HOUR, STOP_ALL
 from tests.support.scenarios.manifests import DO_NOT_DISRUPT
 from tests.support.scenarios.policies import stamp
 from tests.support.scenarios.stage import Object
@@ -103,3 +103,14 @@ def test_a_pause_by_day_does_not(stage: WindowsOnly) -> None:
     stage.mark(names.FREEZE, stamp(stage.now() + HOUR))
     stage.play(2 * HOUR)
     assert stage.marks()[names.DRIFT_SINCE] == since
+
+
+def test_a_stop_on_the_day_of_the_deadline_saves_the_pod(stage: WindowsOnly) -> None:
+    protected_pod(stage)
+    # The last chance of so short a window begins with its first sync.
+    stage.write_policy(maintenanceWindows=[EVENING | {"end": "21:00"}])
+    stage.release_image()
+    stage.play(5 * DAY + 8 * HOUR)
+    stage.set_budgets(STOP_ALL, *stage.budgets()[1:])
+    stage.play(16 * HOUR)
+    assert stage.drains == []

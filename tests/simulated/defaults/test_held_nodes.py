@@ -7,6 +7,7 @@ import pytest
 from hooks import names
 from hooks.rotation.trust.repair import review
 from hooks.rotation.upkeep import held_nodes
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of
 from tests.support.scenarios.managed_budgets import DAY, DEFAULT, HOUR
 from tests.support.scenarios.windows_only import WindowsOnly, is_in_window
@@ -94,3 +95,18 @@ def test_the_reads_do_not_grow_with_the_nodepool(
     stage.pause(600)
     # In each minute, one node is read for its hold, and one for dead Pods.
     assert 10 <= stage.calls.count("GET /pods") <= 2 * 11
+
+
+def test_a_bad_node_goes_once_its_dead_pod_has_been_evicted(stage: WindowsOnly) -> None:
+    stage.create_pool()
+    stage.list_budgets_in_manifest()
+    stage.deploy("web")
+    stage.write_policy()
+    recall = stage.mark_new_nodes(READY_AFTER, "never")
+    stage.release_image("bad")
+    stage.deploy("victim")
+    stage.pause(1800)
+    recall()
+    stage.release_image("first")
+    stage.pause(1800)
+    assert stage.images() == {"first"}

@@ -6,7 +6,7 @@ import pytest
 
 from hooks import names
 from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
+from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
 from tests.support.scenarios.managed_budgets import DAY, EVENING, HOUR
 from tests.support.scenarios.stage import Object
 from tests.support.scenarios.windows_only import WindowsOnly, is_in_window
@@ -95,10 +95,10 @@ def test_drift_is_handed_back_with_a_page_if_no_attempt_can_start(
     assert (stage.gauge("drift_handing_back"), stage.blocks("Drifted")) == (1, True)
     assert (stage.unprotected() or {})["reason"] == "CannotRotate"
     stage.play(7 * DAY)
-    assert stage.gauge("drift_handing_back") == 0
     # Karpenter's drift may exceed the limits by one node. The block returns once no node is Drifted.
     is_patched = obstacle is FULL
     assert (stage.images() == {"second"}, stage.blocks("Drifted")) == (is_patched, is_patched)
+    assert stage.gauge("drift_handing_back") != is_patched
 
 
 def test_a_fix_during_the_page_keeps_the_block(stage: WindowsOnly) -> None:
@@ -124,3 +124,50 @@ def test_karpenter_patches_the_nodes_if_admission_refuses_the_placeholder(
     stage.play(8 * DAY)
     assert (stage.rotated, stage.images(), stage.outage) == ([], {"second"}, timedelta(0))
     assert stage.blocks("Drifted", stage.now() + 5 * DAY)
+
+
+def test_a_nodepool_that_fills_up_after_its_canary_is_handed_back(stage: WindowsOnly) -> None:
+    stage.create_pool()
+    for name in "abc":
+        stage.deploy(name)
+    stage.limit("13")
+    stage.write_policy(maintenanceWindows=[EVENING | {"end": "20:10"}])
+    stage.release_image()
+    stage.play(DAY + 6 * HOUR)
+    stage.deploy("d")
+    stage.play(5 * DAY)
+    assert (len(stage.rotated), stage.gauge("drift_handing_back")) == (1, 1)
+
+
+def test_an_empty_node_is_replaced_although_the_placeholder_lacks_its_image(
+    stage: WindowsOnly,
+) -> None:
+    stage.create_pool()
+    stage.api.patch("NodePool", "pa", {"spec": {"disruption": {"consolidateAfter": "Never"}}})
+    stage.deploy("gone")
+    stage.api.delete("Deployment", "pa-gone", "default")
+    claims = stage.claims()
+    stage.write_policy()
+    stage.mark_new_nodes(UNREACHABLE_REGISTRIES, "registry.k8s.io")
+    stage.release_image()
+    stage.play(DAY)
+    assert set(stage.rotated) == claims
+
+
+@pytest.mark.parametrize("lists_budgets", [False, True])
+def test_a_full_nodepool_heals_after_the_pin(stage: WindowsOnly, lists_budgets: bool) -> None:
+    stage.create_pool()
+    stage.limit("8")
+    if lists_budgets:
+        stage.list_budgets_in_manifest()
+    stage.deploy_image("first", "3500m", "work")
+    stage.write_policy()
+    stage.play(6 * HOUR)
+    recall = stage.mark_new_nodes(REJECTED_IMAGES, "old")
+    stage.release_image("bad")
+    stage.deploy_image("victim", "2500m", "old")
+    stage.pause(1800)
+    recall()
+    stage.release_image("first")
+    stage.pause(1800)
+    assert stage.api.get("Deployment", "pa-victim", "default")["status"].get("readyReplicas") == 1

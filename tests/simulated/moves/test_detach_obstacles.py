@@ -177,16 +177,16 @@ def test_each_deployment_needs_its_own_room_in_a_quota() -> None:
     assert (len(run.moves), remaining_old_nodes(run), fewest_ready(run, "web")) == (1, [], 4)
 
 
-def test_with_another_strategy_check_names_move_first() -> None:
+def test_with_another_strategy_status_names_that_strategy() -> None:
     printed = []
 
     def read(it: App) -> None:
-        printed.append(printed_by(it, "check"))
+        printed.append(printed_by(it, "status", "--all"))
 
     surge = with_features(DETACHING, strategy="Surge")
     run = night(WEB, Arrival("check", read, 110 * MINUTE), like=surge)
     assert (ever_detached(run), len(remaining_old_nodes(run))) == ([], 1)
-    assert "only the strategy MoveFirst" in printed[0]
+    assert "strategy: Surge" in printed[0]
 
 
 def _one_pod_in_each_zone(zones: int) -> Arrival:

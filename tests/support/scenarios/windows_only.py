@@ -86,6 +86,12 @@ class WindowsOnly(Managed):
         self.api.apply_objects(deployment)
         self.pause(90)
 
+    def deploy_image(self, name: str, cpu: str, image: str) -> None:
+        deployment = lodgers("pa", name, cpu)
+        deployment["spec"]["template"]["spec"]["containers"][0]["image"] = image
+        self.api.apply_objects(deployment)
+        self.pause(90)
+
     def write_policy(self, **spec: object) -> None:
         self.api.apply_objects(
             {
