@@ -24,6 +24,7 @@ _NAME: Final = "noderotation"
 _NETWORKPOLICIES: Final = Resource("/apis/networking.k8s.io/v1", "networkpolicies")
 _NAMESPACES: Final = Resource("/api/v1", "namespaces")
 _METRICS_PORT: Final = 8080
+_ANY_PEER: Final[Json] = {"namespaceSelector": {}}
 _GUIDE: Final = "docs/guides/on-call.md#monitoring"
 _NOBODY: Final = "Nobody is paged if a new image fails, because"
 
@@ -128,7 +129,7 @@ def _is_admitted(installation: Installation, server: Json) -> bool:
         _is_peer(installation, peer, server)
         for rule in rules
         if any(map(_is_metrics_port, rule.get("ports") or ({},)))
-        for peer in rule.get("from") or ({"namespaceSelector": {}},)
+        for peer in rule.get("from") or (_ANY_PEER,)
     )
 
 
@@ -136,7 +137,7 @@ def _is_metrics_port(entry: Json) -> bool:
     first = entry.get("port", _METRICS_PORT)
     if isinstance(first, str):
         return first == "http"
-    return bool(first <= _METRICS_PORT <= entry.get("endPort", first))
+    return int(first) <= _METRICS_PORT <= int(entry.get("endPort") or first)
 
 
 def _is_peer(installation: Installation, peer: Json, server: Json) -> bool:
