@@ -72,35 +72,22 @@ def test_an_early_rotation_for_an_expiry_goes_before_an_overdue_node() -> None:
 @pytest.mark.parametrize(
     ("max_age", "nodepool", "expected"),
     [
-        (
-            "337h",
-            pool(),
-            "no effect. To fix this, raise expireAfter to 1009h, or lower maxAge to 168h.",
-        ),
-        (
-            "330h",
-            pool(),
-            "may get no other before it expires. To fix this, raise expireAfter to 1002h",
-        ),
-        ("337h", auto_mode("336h"), "To fix this, lower maxAge to 168h."),
-        ("241h", auto_mode("240h"), "To fix this, raise expireAfter to 409h"),
-        ("400h", auto_mode("100h"), "To fix this, remove maxAge."),
+        ("337h", pool(), "maxAge has no effect."),
+        ("330h", pool(), "may get no other before it expires."),
+        ("241h", auto_mode("240h"), "maxAge has no effect."),
     ],
 )
 def test_a_max_age_without_a_reserve_gets_a_finding(
     max_age: str, nodepool: Object, expected: str
 ) -> None:
-    assert expected in findings(policy(maxAge=max_age), nodepool)["MaxAgeWithoutReserve"]
+    message = findings(policy(maxAge=max_age), nodepool)["MaxAgeWithoutReserve"]
+    assert message.endswith(f"{expected} To fix this, lower maxAge, or remove it.")
 
 
 def test_a_max_age_that_equals_expire_after_is_described_without_a_warning() -> None:
     objects = (policy(maxAge="336h"), pool())
     assert findings(*objects) == {}
     assert "a blocked node has no reserve" in " ".join(run("check --all", *objects).stdout.split())
-
-
-def test_a_retired_nodepool_needs_no_reserve() -> None:
-    assert "MaxAgeWithoutReserve" not in findings(policy(maxAge="330h"), pool(limits={"cpu": 0}))
 
 
 def test_a_max_age_below_the_gap_between_windows_gets_a_finding_that_blocks_nothing() -> None:

@@ -39,6 +39,7 @@ from tests.support.forecast.dumps import (
     pool,
     run,
 )
+from tests.support.forecast.graceful_drain import CONTROLLER
 from tests.support.forecast.served import run_on, serving
 from tests.support.sizes import sized
 
@@ -172,7 +173,7 @@ def random_cluster(seed: int) -> Iterator[Object]:
 def test_the_answers_match_those_for_a_full_dump(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    objects = list(random_cluster(seed))
+    objects = [*random_cluster(seed), CONTROLLER]
     # One list is always the cheapest for such a small cluster, so make narrow queries appear cheaper.
     monkeypatch.setattr(listing, "_NARROW_SHARE", (math.inf, math.inf, 3, 0.3)[seed % 4])
     expected = json.loads(run("status --output json", *objects).stdout)
@@ -218,6 +219,7 @@ def test_a_pool_waits_for_a_pool_that_waits_for_a_third(
         [policy(ALL_DAY), pod("x", "api"), pod("x", "db"), pod("y", "db"), pod("y", "web")],
         [],
     )
+    objects.append(CONTROLLER)
     for name, left in (("web", "9h"), ("db", "8h"), ("api", "7h")):
         objects += [pool(name), node(name, left, of=name)]
         with serving(objects) as server:
@@ -229,7 +231,7 @@ def test_a_pool_waits_for_a_pool_that_waits_for_a_third(
 
 def test_status_warns_of_an_expiry_before_the_node_is_due(tmp_path: Path) -> None:
     stranded = pod("web", "a", nodeSelector={"disk": "retired"})
-    objects = [policy(ALL_DAY), pool(), node("a", "60h"), stranded]
+    objects = [policy(ALL_DAY), pool(), node("a", "60h"), stranded, CONTROLLER]
     with serving(objects) as server:
         found = run_on(server, tmp_path, "status api --output json")
     assert found == run("status --output json", *objects).stdout

@@ -141,6 +141,8 @@ def test_failures_back_off_and_follow_the_seed() -> None:
         "02:45",
         "04:00",
         "06:15",
+        # A backoff that would outlast the window is cut short for one more attempt in it.
+        "07:30",
         # In the last window, only failurePause applies.
         *("02:00", "02:25", "02:50", "03:15"),
     ]

@@ -16,6 +16,7 @@ from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
 from tests.support.forecast.drift import PODS, drains, drifted, said
 from tests.support.forecast.dumps import NOW, Object, budget, node, planned, pod, policy, pool, run
+from tests.support.forecast.graceful_drain import CONTROLLER
 from tests.support.forecast.served import run_on, serving
 
 PAUSED = "a 00:05, b 00:43, c 00:58"
@@ -48,6 +49,7 @@ def test_the_commands_agree_whichever_nodepools_have_a_policy(
     for words in ("status", "status api", "plan --pool api"):
         assert "1h8m" in said(words, *objects)
     monkeypatch.setattr(listing, "_NARROW_SHARE", math.inf)
+    objects.append(CONTROLLER)
     with serving(objects) as server:
         assert run_on(server, tmp_path, "status api") == run("status api", *objects).stdout
 

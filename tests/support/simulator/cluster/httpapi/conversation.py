@@ -1,7 +1,7 @@
 """One long conversation with an API server, and what the real one answered.
 
 ``conversation.jsonl`` holds it: each line one request and its answer, recorded on kube-apiserver
-v1.36.3 with etcd alone (no controllers), Karpenter v1.14.1's CRDs and our own. Answers are kept as
+v1.37.4 with etcd alone (no controllers), Karpenter v1.16.0's CRDs and our own. Answers are kept as
 :func:`told` shortens them: without what differs from run to run, and what no part of us reads.
 """
 

@@ -192,7 +192,10 @@ def test_a_pool_has_the_recorded_shape() -> None:
     theirs = versions_of("NodePool", "api")[0]
     ours = cluster.store.get(NODEPOOLS, "", "api")
     assert shape(ours) == shape(theirs)
-    assert ours["spec"]["disruption"]["budgets"] == theirs["spec"]["disruption"]["budgets"]
+    # Since Karpenter 1.16, the CRD also fills in the reasons of each budget.
+    reasons = {"reasons": ["Empty", "Drifted", "Underutilized"]}
+    (recorded_budget,) = theirs["spec"]["disruption"]["budgets"]
+    assert ours["spec"]["disruption"]["budgets"] == [recorded_budget | reasons]
     # The recorded one was written anew (generation 2, 2m0s) by somebody else than Karpenter, which
     # on the real control plane leaves the spec alone.
     as_applied = theirs["spec"]["template"]["spec"] | {"terminationGracePeriod": "2m"}
