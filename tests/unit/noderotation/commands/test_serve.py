@@ -163,7 +163,7 @@ def test_the_hooks_answer_and_a_dead_rotation_is_swept(
         assert server.writes() == [("DELETE", f"{PODS}/noderotation-surge-dead")]
         assert served.get("/readyz") == 200
         related = served.post("/customize/nodepool", recorded("1-idle-customize"))
-        assert len(related["relatedResources"]) == 4
+        assert len(related["relatedResources"]) == 5
         answer = served.post("/sync/nodepool", recorded("1-idle-sync"))
         assert answer["attachments"] == []
         shown = requests.get(served.url + "/metrics", timeout=20).text
