@@ -154,7 +154,7 @@ def test_a_pod_whose_failure_causes_the_alert_is_still_sent_back(
         prometheus.set_alert(firing=True)
 
     database = app(catalogue.single, kind="StatefulSet")
-    image = app(incidents.bad_image, 2 * DAY, repair=NEVER)
+    image = app(incidents.bad_image, 2 * DAY + 6 * HOUR, repair=NEVER)
     cluster = cluster_of(database, image, until=THURSDAY + 6 * HOUR)
     actions = {WINDOW + 8 * MINUTE: fire}
     played, titles, _ = night(

@@ -40,7 +40,8 @@ def test_the_pager_agrees_with_promtool_in_every_minute(
 
     cluster = replace(
         BAD_NIGHT,
-        features={"strategy": strategy, "minRotationChances": 1, "ageThreshold": "calendar"},
+        # A maxAge that equals the lifetime leaves no reserve, so the node waits for its last window.
+        features={"strategy": strategy, "minRotationChances": 1, "maxAge": "96h"},
     )
     play(cluster, make_stage=scraped_each_minute)
     pager = Pager(lambda: None)
