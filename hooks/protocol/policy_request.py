@@ -147,7 +147,7 @@ def parse_policy_customize(body: bytes) -> list[Selector | None]:
     A ``nodePoolSelector`` that is missing or invalid is None.
     """
     policy = parse_policy(from_bytes(_CUSTOMIZE, body)["parent"])
-    if isinstance(policy, Policy) and policy.successor_pools and not policy.prefers_own_pool:
+    if isinstance(policy, Policy) and policy.chooses_pools:
         return [policy.selector, policy.successor_pools]
     return [policy.selector]
 

@@ -74,6 +74,11 @@ def check_hook_server(installation: Installation, *, policies: Sequence[Policy] 
     return _review(installation, installation.require_hook_server().user, needed, files, used)
 
 
+def advice_to_grant(installation: Installation, *parts: Declinable) -> str:
+    """Return a sentence on how to grant the permissions."""
+    return installation.advice(",".join(e.value for e in parts), *(e.file for e in parts))
+
+
 def lacks(installation: Installation, needed: Iterable[Permission]) -> bool:
     """Return whether the hook server lacks one of the permissions. Raise if that cannot be found out."""
     user = installation.require_hook_server().user
@@ -145,9 +150,7 @@ def _review(
     message = f"{user} is not allowed to: {listed}."
     fix = f"Grant the roles in {files} to this ServiceAccount."
     if declined := [part for part in used if not missing.keys().isdisjoint(part.needed)]:
-        grant = installation.advice(
-            ",".join(part.value for part in declined), *(part.file for part in declined)
-        )
+        grant = advice_to_grant(installation, *declined)
         settings = " and ".join(f"`{part.setting}`" for part in declined)
         choice = f"{grant} To do without that, write {settings} in your policies."
         is_all = missing.keys() <= {one for part in declined for one in part.needed}

@@ -11,7 +11,7 @@ from typing import Final
 from hooks import names, settings
 from hooks.cluster.resources import Resource
 from noderotation.doctor.installation import Installation
-from noderotation.doctor.permissions import DECLINABLE, lacks, valid_policies
+from noderotation.doctor.permissions import DECLINABLE, advice_to_grant, lacks, valid_policies
 from noderotation.doctor.results import Outcome, Result, passed, run, warning
 from noderotation.doctor.workloads import find
 from noderotation.forecast.parts_off import NO_DRAIN, NO_LAST_REPLICA
@@ -54,9 +54,7 @@ def _permissions(installation: Installation) -> Outcome | None:
         return None
     return warning(
         " ".join(part.off.sentence for part in declined),
-        installation.advice(
-            ",".join(part.value for part in declined), *(part.file for part in declined)
-        ),
+        advice_to_grant(installation, *declined),
     )
 
 
