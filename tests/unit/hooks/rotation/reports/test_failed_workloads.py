@@ -60,9 +60,15 @@ def test_an_expiry_within_three_days_is_urgent_unless_an_attempt_may_yet_succeed
     assert urgencies(went_back(failure), left=left, at=at) == [urgency]
 
 
-def test_a_registry_that_has_failed_twice_is_not_expected_back() -> None:
-    returns = (went_back(REGISTRY, hours=-21.5), went_back(REGISTRY))
+@pytest.mark.parametrize("earlier", ["web", "shop"], ids=["the same workload", "another workload"])
+def test_a_registry_that_has_failed_twice_is_not_expected_back(earlier: str) -> None:
+    returns = (went_back(replace(REGISTRY, key=earlier), hours=-21.5), went_back(REGISTRY))
     assert set(urgencies(*returns, left="40h")) == {Urgency.NODE_EXPIRING}
+
+
+def test_another_workloads_own_fault_says_nothing_about_the_registry() -> None:
+    returns = (went_back(replace(OWN_FAULT, key="shop"), hours=-21.5), went_back(REGISTRY))
+    assert urgencies(*returns, left="40h") == [Urgency.NONE, Urgency.NODE_EXPIRING]
 
 
 @pytest.mark.parametrize(
