@@ -358,3 +358,20 @@ def test_a_late_obstacle_excuses_the_expiry_of_a_node_that_waited_for_a_forced_d
     assert counts(run, EXPIRED) == (1,)
     run.cluster = replace(run.cluster, features=SURGE_ONLY)
     assert len(broken(run, "expired")) == found
+
+
+@pytest.mark.long
+def test_a_forced_move_that_goes_back_pages_before_the_expiry_and_excuses_it() -> None:
+    """A protected Pod keeps the node until the end of its last window, and the registry is down by then."""
+    outage = app(incidents.registry_outage, FRIDAY, hour=0, days=1)
+    arrivals = [app(catalogue.protected), *singles(2, SMALL), outage]
+    run = play(replace(BRIEF, arrivals=arrivals, features={}).with_default_installation())
+    (expiry,) = (drain for drain in run.drains if drain.expired)
+    first, second = (move for move in run.moves if move.returned)
+    assert first.failed != second.failed
+    page = run.pages[0]
+    assert (page.alert, page.at - second.end) == ("NodeRotationMoveReturned", 15 * MINUTE)
+    assert page.at < expiry.at
+    assert broken(run, "expired") == []
+    run.moves.clear()
+    assert len(broken(run, "expired")) == 1

@@ -59,10 +59,12 @@ def healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
 def _was_free_when_force_was_due(run: Timeline, drain: Drain, window: Period) -> bool:
     """Return whether the node had only permanent blockers at some time in the end of its last window.
 
-    A forced drain starts as late as it can, so a new obstacle can prevent it. See
-    docs/reference/safety.md#the-last-chance.
+    A forced drain starts as late as it can, so a new obstacle can prevent it. One such obstacle is that the
+    node's own move goes back. See docs/reference/safety.md#the-last-chance.
     """
     due = window.end - (run.cluster.grace or timedelta(0)) - 2 * _TURN
+    if any(move.node == drain.node and move.returned and move.end >= due for move in run.moves):
+        return False
 
     def waits(at: datetime) -> bool:
         return at < due or waits_in_its_last_window(run, drain, window, at)

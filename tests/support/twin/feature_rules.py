@@ -21,8 +21,11 @@ def _is_taken_out(node: Obj | None) -> bool:
 
 
 def _is_being_emptied(run: Timeline, node: str, at: datetime) -> bool:
-    """Return whether a move of the Node's Pods, or the Node's drain, is in progress."""
-    is_moving = any(move.node == node and move.at < at <= move.end for move in run.moves)
+    """Return whether a move of the Node's Pods, or the Node's drain, is in progress.
+
+    The simulation takes no time, so a move that has only dead Pods to evict progresses as soon as it begins.
+    """
+    is_moving = any(move.node == node and move.at <= at <= move.end for move in run.moves)
     return is_moving or any(drain.node == node and drain.at <= at for drain in run.drains)
 
 
