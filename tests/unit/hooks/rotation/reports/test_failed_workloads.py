@@ -66,6 +66,14 @@ def test_a_registry_that_has_failed_twice_is_not_expected_back(earlier: str) -> 
     assert set(urgencies(*returns, left="40h")) == {Urgency.NODE_EXPIRING}
 
 
+@pytest.mark.parametrize("failures", [(OWN_FAULT,), ()], ids=["another cause", "no stored cause"])
+def test_a_workload_that_has_failed_before_is_not_expected_to_work_with_the_registry(
+    failures: tuple[FailedWorkload, ...],
+) -> None:
+    earlier = replace(went_back(OWN_FAULT, hours=-21.5), failures=failures)
+    assert urgencies(earlier, went_back(REGISTRY), left="40h")[0] == Urgency.NODE_EXPIRING
+
+
 def test_another_workloads_own_fault_says_nothing_about_the_registry() -> None:
     returns = (went_back(replace(OWN_FAULT, key="shop"), hours=-21.5), went_back(REGISTRY))
     assert urgencies(*returns, left="40h") == [Urgency.NONE, Urgency.NODE_EXPIRING]
