@@ -49,7 +49,10 @@ def snapshot_of(stage: Stage) -> Snapshot:
 
 def foresee(stage: Stage, assumed: Assumptions) -> Plan:
     """Plan for the stage's own pools, from what kubectl would dump now."""
-    return build_plan(snapshot_of(stage).fleet, stage.now().replace(microsecond=0), assumed)
+    now = stage.now().replace(microsecond=0)
+    # As in `noderotation plan`, which can run before the hook server has seen a new policy.
+    cluster = snapshot_of(stage).with_expected_budgets(now, read_at=now, is_proposal=False)
+    return build_plan(cluster.fleet, now, assumed)
 
 
 def planned(made: Plan) -> list[Start]:
