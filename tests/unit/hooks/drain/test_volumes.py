@@ -9,6 +9,7 @@ from hooks.drain.model import DrainContext
 from hooks.drain.preview import DEFAULT_TIMEOUT, preview_eviction
 from hooks.drain.progress import next_step
 from hooks.drain.reasons import Reason
+from hooks.drain.rollout import why_no_overlap
 from hooks.protocol import core
 from hooks.protocol.apps import parse_deployment
 from tests.support.drain.replicas import Replicas
@@ -55,6 +56,15 @@ def test_only_true_is_consent(value: str) -> None:
     app.mount(MANY)
     allow_overlap(app, value)
     assert app.allows("a")
+
+
+def test_the_explanation_names_the_volume_and_the_consent_until_that_is_given() -> None:
+    app = Replicas("n1")
+    why = why_no_overlap(parse_deployment(app.deployment), "data")
+    assert "the volume data" in why
+    assert f'{names.DRAIN_ALLOW_OVERLAP}: "true"' in why
+    allow_overlap(app)
+    assert why_no_overlap(parse_deployment(app.deployment), "data") == ""
 
 
 def test_consent_does_not_help_a_volume_for_one_node() -> None:
