@@ -15,6 +15,7 @@ import pytest
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
 from hooks.rotation.model.disruption import Disruption
+from tests.support.objects.stored_budgets import STORED_REASONS
 from tests.support.real.e2e.api import Object
 from tests.support.real.e2e.bad_night import KARPENTER_ACTS_WITHIN
 from tests.support.real.e2e.control_plane import ControlPlane
@@ -207,13 +208,13 @@ def test_each_way_of_applying_a_nodepool(
         assert force(pool.manifest(OWN))
     if outcome == "restored":
         pool.await_budgets()
-        assert (pool.disruption().of_user, pool.gap()) == ((OWN,), "")
+        assert (pool.disruption().of_user, pool.gap()) == ((OWN | STORED_REASONS,), "")
         return
     # From now on the field is the user's, whose further edits never fail or get our entries.
     assert pool.gap() == "BudgetsInManifest"
     assert apply(pool.manifest(OTHER))
     time.sleep(3)
-    assert pool.disruption().budgets == (OTHER,)
+    assert pool.disruption().budgets == (OTHER | STORED_REASONS,)
     answer = json.loads(run_command(plane, "status", pool.name, "-o", "json").output)
     assert apply(pool.manifest(OTHER, *answer["unprotected"][0]["budgets"]))
     assert pool.gap() == ""
