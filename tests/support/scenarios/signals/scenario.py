@@ -182,6 +182,8 @@ class Signals:
         brief.world.register_after(f"{left + 15:.0f}s")
         # In this order no pass comes between the two, which would find nobody due and say so.
         brief.ask()
+        # Metacontroller's cache could otherwise have the policy before the request, and the drift would warn.
+        stage.pause(SETTLES)
         brief.govern()
         brief.reported("RotationExpired", claim)
         brief.finish()
