@@ -180,9 +180,9 @@ class Signals:
         born = datetime.fromisoformat(brief.world.claim(claim)["metadata"]["creationTimestamp"])
         left = LIFETIME - (stage.now() - born).total_seconds()
         brief.world.register_after(f"{left + 15:.0f}s")
-        # In this order no pass comes between the two, which would find nobody due and say so.
+        # A sync that has the policy but not the request would find no node due, or warn about the drift.
+        # Metacontroller caches the two separately, so the request gets time to arrive first.
         brief.ask()
-        # Metacontroller's cache could otherwise have the policy before the request, and the drift would warn.
         stage.pause(SETTLES)
         brief.govern()
         brief.reported("RotationExpired", claim)
