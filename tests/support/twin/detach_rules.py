@@ -42,20 +42,6 @@ def can_be_detached(run: Timeline, pod: Obj, at: datetime) -> bool:
     return any(not each["spec"].get("paused") for each in run.before("Deployment", at, app))
 
 
-def has_ready_replacement(run: Timeline, pod: Obj, at: datetime) -> bool:
-    """Return whether the Pod is detached, and all Pods that its workload has got since then are Ready.
-
-    Such a Pod is surplus, and is evicted even if it has recovered. See
-    docs/reference/safety.md#a-pdb-that-allows-no-eviction.
-    """
-    detach = run.life_of("Pod", pod["metadata"]["uid"]).first(is_detached)
-    if detach is None or not is_detached(pod):
-        return False
-    pods = run.before("Pod", at + timedelta.resolution, namespace_of(pod))
-    replacements = [each for each in pods if time_of(each) >= detach.at]
-    return bool(replacements) and all(map(is_serving, replacements))
-
-
 def misused_detaches(run: Timeline) -> Iterator[str]:
     """Yield each Pod that was detached without a reason, or that stayed detached after its reason ended."""
     for life in run.lives("Pod"):
@@ -71,12 +57,15 @@ def _problem_of_detach(run: Timeline, life: Life, first: StoreEvent) -> str:
     ended = next((each.at for each in since if not _stays_detached(each.obj)), run.end_of(life))
     moves = [each for each in run.moves if each.at <= ended and first.at <= each.end]
     moves = [e for e in moves if e.node == node_of(pod) or namespace_of(pod) in e.failed]
-    if not _was_refused(run, pod, first.at):
-        return f"{what}, although its PDB was open"
     if moves:
+        is_only_pod = [
+            e["spec"]["replicas"] for e in run.before("Deployment", first.at, namespace_of(pod))
+        ] == [1]
+        if not is_only_pod and not _was_refused(run, pod, first.at):
+            return f"{what}, although its PDB was open"
         is_late = ended > _end_of_need(run, life, max(each.end for each in moves))
         return f"{what}, and stayed so after its move" if is_late else ""
-    problem = _problem_of_repair(run, pod, first.at, ended)
+    problem = _problem_of_healing(run, pod, first.at, ended)
     return problem and f"{what} outside a move, {problem}"
 
 
@@ -104,7 +93,7 @@ def _end_of_need(run: Timeline, pod: Life, move_ended: datetime) -> datetime:
     return max((move_ended, *(each.gone for each in drains if each.at <= move_ended))) + MINUTE
 
 
-def _problem_of_repair(run: Timeline, pod: Obj, at: datetime, ended: datetime) -> str:
+def _problem_of_healing(run: Timeline, pod: Obj, at: datetime, ended: datetime) -> str:
     claims = run.before("NodeClaim", at + timedelta.resolution)
     drifted = {each["status"].get("nodeName") for each in claims if is_true(each, "Drifted")}
     if is_serving(pod) or at - time_of(pod) < 15 * MINUTE:

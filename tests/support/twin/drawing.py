@@ -138,7 +138,7 @@ def _draw_moving(lot: _Lot, group: Group) -> Cluster:
     observed = 5 * DAY
     if group is Group.ORDINARY:
         if lot.random() < _SHARE_OF_MOVING_CLUSTERS_WITH_AN_UNTIDY_APP:
-            lot.add(lot.choice(UNTIDY), first, 10 * MINUTE, SYSTEM_POOL)
+            lot.add(lot.choice((*UNTIDY, Entry(moving.cache, {}))), first, 10 * MINUTE, SYSTEM_POOL)
         lot.add(Entry(moving.good_image, {}), settled, DAY)
         observed = WEEK + DAY
     elif group is Group.BAD_IMAGE:

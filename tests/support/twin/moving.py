@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from functools import partial
 
-from noderotation.simulator.cluster.controllers.autoscalers import LOAD
+from noderotation.simulator.cluster.controllers.autoscalers import LOAD, MEMORY
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.controllers.podstatus import oom_killed
 from noderotation.simulator.cluster.objects import is_terminating, name_of, namespace_of
@@ -66,6 +66,20 @@ def shop(
     app.daily(falls, partial(app.annotate, autoscaler, LOAD, str(night)))
     if release is not None:
         app.daily(release, lambda: app.change(kind, template=app.new_version()))
+
+
+def cache(app: App, replicas: int = 2, cpu: str = SMALL) -> None:
+    """Replicas under a closed PDB, with an autoscaler on memory. Each Pod uses 85 % of the target."""
+    app.deploy(replicas, app.template(cpu))
+    app.budget(minAvailable=replicas)
+    memory = {"name": "memory", "target": {"type": "Utilization", "averageUtilization": 80}}
+    spec = {
+        "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": app.name},
+        "minReplicas": replicas,
+        "maxReplicas": 10,
+        "metrics": [{"type": "Resource", "resource": memory}],
+    }
+    app.create("autoscaling/v2", "HorizontalPodAutoscaler", spec, annotations={MEMORY: "0.85"})
 
 
 @entry(BATCH, hour=(7, 13, 23), runs=(HOUR, 3 * HOUR), pods=(1, 2, 3))

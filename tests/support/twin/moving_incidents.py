@@ -132,6 +132,49 @@ def late_fault(
     app.after(lasts, fail)
 
 
+@entry(
+    BAD_IMAGES,
+    lag=(20 * HOUR, 30 * HOUR),
+    repair=(30 * MINUTE, 2 * HOUR),
+    fix=(FIRST_IMAGE, "fixed"),
+)
+def late_victim(app: App, *, lag: timedelta, repair: timedelta, fix: str) -> None:
+    """An image that rejects one app, whose first Pods reach it only when a campaign scales the app up."""
+    victim = app.other(f"{app.name}-app")
+    app.api.apply_objects(
+        {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": victim.name}}
+    )
+    victim.deploy(2, victim.template("900m"))
+
+    def release() -> None:
+        set_images(app, app.name, is_bad=True)
+        spoil_nodes(app, app.name, Symptom.REJECTS, [victim.name])
+        app.needs_repair(
+            partial(is_on_a_bad_node, app), repair, partial(_correct, app, fix), image=app.name
+        )
+        app.after(lag, partial(victim.change, "Deployment", replicas=8))
+
+    app.after(10 * MINUTE, release)
+
+
+def hourly_job(app: App) -> None:
+    """A CronJob that starts no Job while the last one is unfinished."""
+    job = {"spec": {"template": app.task(5 * MINUTE)}}
+    spec = {"schedule": "40 * * * *", "concurrencyPolicy": "Forbid", "jobTemplate": job}
+    app.create("batch/v1", "CronJob", spec)
+
+
+@entry(BAD_IMAGES, repair=(30 * MINUTE, 2 * HOUR), fix=(FIRST_IMAGE, "fixed"))
+def rejected_job(app: App, repair: timedelta, fix: str) -> None:
+    """An image that rejects an hourly Job, and one autoscaled app."""
+    hourly_job(app)
+    set_images(app, app.name, is_bad=True)
+    spoil_nodes(app, app.name, Symptom.REJECTS, [app.name, *_victims(app, 1)])
+    app.needs_repair(
+        partial(is_on_a_bad_node, app), repair, partial(_correct, app, fix), image=app.name
+    )
+
+
 def _correct(app: App, image: str) -> None:
     set_images(app, image)
     machines = incidents.machines_with_image(app, app.name)
@@ -157,6 +200,18 @@ def lose_dependency(app: App, apps: Collection[str], lasts: timedelta) -> None:
     watches = [app.other(name).watch("Pod", "ADDED", app.hang) for name in apps]
     set_readiness("never")
     app.after(lasts, recover)
+
+
+@entry(OTHER_INCIDENTS, after=(3 * HOUR, 18 * HOUR, 30 * HOUR))
+def shared_outage(app: App, after: timedelta) -> None:
+    """While a good image is rolled out, all apps lose a dependency for 20 minutes. The registry fails too."""
+
+    def fail() -> None:
+        lose_dependency(app, _victims(app, 10), 20 * MINUTE)
+        app.after(3 * HOUR, app.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
+
+    good_image(app)
+    app.after(after, fail)
 
 
 @entry(OTHER_INCIDENTS, after=(-10 * MINUTE, 3 * HOUR, 18 * HOUR), lasts=(40 * MINUTE, 2 * HOUR))

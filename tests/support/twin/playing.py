@@ -10,14 +10,14 @@ from typing import override
 from urllib.parse import urlsplit
 
 from hooks.cluster import transport
-from hooks.names import LAST_APPLIED, ROTATE_NOW, STATE
+from hooks.names import LAST_APPLIED, NAMESPACE, ROTATE_NOW, STATE
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.karpenter.disruption.loops import END_LOOPS
 from noderotation.simulator.cluster.objects import annotations_of
 from noderotation.simulator.cluster.store.store import StoreEvent
 from noderotation.simulator.demo import installation
-from noderotation.simulator.verdict.queries import REPAIR, record_in
+from noderotation.simulator.verdict.queries import record_in
 from tests.support.drain.graceful_drain import install_graceful_drain
 from tests.support.scenarios.manifests import Shape, node_class, node_pool
 from tests.support.scenarios.policies import stamp
@@ -112,7 +112,17 @@ class TwinStage(DirectStage):
             self.deleted.add(claim)
         if url.path.endswith("/eviction") and "dryRun" not in url.query:
             self._note_eviction(json.loads(request.payload or b""), response)
+        _, _, path = url.path.partition("/namespaces/")
+        if request.method == "DELETE" and "/pods/" in path and response.status == 200:
+            self._note_deletion(path.partition("/")[0], json.loads(request.payload or b""))
         return response
+
+    def _note_deletion(self, namespace: str, options: Object) -> None:
+        if namespace != NAMESPACE and "dryRun" not in options:
+            uid = options["preconditions"]["uid"]
+            self.evictions.append(
+                Eviction(self.now(), namespace, uid, accepted=True, refused_by_pdb=False)
+            )
 
     def _note_eviction(self, body: Object, response: transport.Response) -> None:
         eviction = Eviction(
@@ -185,12 +195,11 @@ class TwinStage(DirectStage):
         return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
 
     def _has_urgent_request(self) -> bool:
-        """Return whether ``rotate --now`` or a repair lets a rotation start as in a window."""
+        """Return whether ``rotate --now`` lets a rotation start as in a window."""
         for pool in self.api.find("NodePool"):
-            for key in (ROTATE_NOW, REPAIR):
-                request = record_in(annotations_of(pool).get(key))
-                if request.get("claims") and request.get("until", "") > stamp(self.now()):
-                    return True
+            request = record_in(annotations_of(pool).get(ROTATE_NOW))
+            if request.get("until", "") > stamp(self.now()):
+                return True
         return False
 
     def _has_ample_time(self, windows: Sequence[Period]) -> bool:

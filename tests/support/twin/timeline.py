@@ -163,7 +163,7 @@ class Cause(Enum):
 
 
 class Eviction(NamedTuple):
-    """One request of noderotation to evict a Pod, other than a dry run."""
+    """One request of noderotation to evict or delete a workload's Pod, other than a dry run."""
 
     at: datetime
     app: str
@@ -503,7 +503,7 @@ class Timeline:
 
     @cached_property
     def evictions_without_a_move(self) -> list[Eviction]:
-        """The requests with which a repair has tried to evict Pods. The verdict requires these to be dead."""
+        """The requests with which healing has tried to remove Pods. The verdict requires these to be dead."""
         return [each for each in self.evictions if self._move_with(each) is None]
 
     def _move_with(self, eviction: Eviction) -> Move | None:

@@ -19,16 +19,15 @@ from noderotation.simulator.verdict.convergence import excessive_writes
 from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.launches import excessive_launches
 from noderotation.simulator.verdict.queries import CLOSED, anchors
-from noderotation.simulator.verdict.repairs import fails_because_of
 from noderotation.simulator.verdict.windows import is_requested_now
-from tests.support.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
+from tests.support.twin.clusters import DAY, MINUTE, Cluster, Period
 from tests.support.twin.deadline_rules import (
     closed_for_jobs,
     has_local_volume,
     healthy_nodes_past_max_age,
     healthy_nodes_that_expired,
 )
-from tests.support.twin.detach_rules import has_ready_replacement, misused_detaches
+from tests.support.twin.detach_rules import misused_detaches
 from tests.support.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.support.twin.move_rules import (
     long_outages_after_evictions,
@@ -46,7 +45,6 @@ from tests.support.twin.timeline import (
     Stop,
     Timeline,
     breaks,
-    changed_at,
     is_bad,
     is_protected,
     is_service,
@@ -114,7 +112,7 @@ def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
             continue
         if not drain.rotated:
             continue
-        if _is_dead_pod_of_a_repair(ours, stop, drain) or _had_no_way_back(ours, stop, drain):
+        if _had_no_way_back(ours, stop, drain):
             continue
         if stop.app not in anyway and not _was_lasting(ours, stop, drain):
             yield f"{stop} was forced, and Karpenter alone forces no Pod of {stop.app}"
@@ -135,14 +133,6 @@ def _may_get_a_second_pod(run: Timeline, stop: Stop) -> bool:
     return any(
         each["spec"]["replicas"] == 1 for each in run.before("Deployment", stop.at, stop.app)
     )
-
-
-def _is_dead_pod_of_a_repair(run: Timeline, stop: Stop, drain: Drain) -> bool:
-    """Return whether a repair has forced an unready Pod, which has no other way off its bad node.
-
-    See docs/reference/safety.md#limits-of-repairs.
-    """
-    return not is_serving(stop.pod) and _is_repair(run, _attempt_of(run, drain))
 
 
 def _had_no_way_back(run: Timeline, stop: Stop, drain: Drain) -> bool:
@@ -195,25 +185,12 @@ def _killed_jobs(run: Timeline) -> Iterator[str]:
         elif drain.rotated and stop.forced:
             yield f"the protected {stop} was killed"
         elif drain.rotated:
-            if not _has_waited_long_enough(run, stop.pod, drain) and not _ends_an_outage(
-                run, drain
-            ):
+            if not _has_waited_long_enough(run, stop.pod, drain):
                 yield f"{stop} was killed before the node's last window"
         elif is_true(drain.claim[-1].obj, "DisruptionReason") and drain.node in closed_for_jobs(
             run, drain.at, drain.pool
         ):
             yield f"{stop} was killed, because Karpenter consolidated the closed node"
-
-
-def _ends_an_outage(run: Timeline, drain: Drain) -> bool:
-    """Return whether the rotation repairs a node on which a workload that is down has a Pod.
-
-    Such a repair waits for no unprotected Job. See docs/reference/safety.md#dead-pods-that-cannot-be-evicted.
-    """
-    pods = [pod for pod in run.before("Pod", drain.at) if is_service(pod)]
-    up = {namespace_of(pod) for pod in pods if is_serving(pod)}
-    here = {namespace_of(pod) for pod in pods if node_of(pod) == drain.node}
-    return not here <= up and _is_repair(run, _attempt_of(run, drain))
 
 
 def _broken(run: Timeline, at: datetime, pool: str) -> set[str]:
@@ -365,20 +342,18 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
     """Yield each rotation that started outside the windows, or that gained nothing.
 
     A user's request needs neither (docs/guides/commands.md#rotate-outside-the-windows). The rotation of a
-    Drifted node gains its image, under ``rotateDrifted`` or in docs/reference/safety.md#halt-and-resume.
+    Drifted node gains its image under ``rotateDrifted``.
     """
     cluster = run.cluster
     for attempt in unrequested_starts_outside_windows(run):
-        if not _is_repair(run, attempt) and not _frees_a_dead_pod(run, attempt):
-            when = f"{attempt.at:%a %d %b %H:%M}"
-            yield f"the rotation of NodeClaim {attempt.claim} started outside the windows, on {when}"
+        when = f"{attempt.at:%a %d %b %H:%M}"
+        yield f"the rotation of NodeClaim {attempt.claim} started outside the windows, on {when}"
     for drain in (drain for drain in run.drains if drain.rotated):
         started = _attempt_of(run, drain).at
         if _was_requested_now(run, drain, started):
             continue
         window = max(each for each in cluster.windows if each.start <= started)
-        may_follow_drift = cluster.spec["rotateDrifted"] or run.is_halted(started, drain.pool)
-        if may_follow_drift and is_true(drain.claim[-1].obj, "Drifted"):
+        if cluster.spec["rotateDrifted"] and is_true(drain.claim[-1].obj, "Drifted"):
             continue
         ages = filter(None, (cluster.lifetime, cluster.max_age))
         if drain.claim[0].at >= window.start:
@@ -401,7 +376,7 @@ def _gains_nothing(cluster: Cluster, drain: Drain, window: Period, age: timedelt
 
 
 def unrequested_starts_outside_windows(run: Timeline) -> list[Attempt]:
-    """Return the rotations that started outside the windows without ``rotate --now``, including repairs."""
+    """Return the rotations that started outside the windows without ``rotate --now``."""
     found = []
     for attempt in run.attempts:
         if any(start <= attempt.at < end for start, end in run.cluster.windows):
@@ -409,56 +384,6 @@ def unrequested_starts_outside_windows(run: Timeline) -> list[Attempt]:
         if not is_requested_now(attempt.pool, attempt.claim, attempt.at):
             found.append(attempt)
     return found
-
-
-def _is_repair(run: Timeline, attempt: Attempt) -> bool:
-    """Return whether the node was bad and Drifted, and a Pod had failed on it.
-
-    The rule knows the faults of the run, and does not read what noderotation has recorded about a repair.
-    See docs/reference/safety.md#dead-pods-that-cannot-be-evicted.
-    """
-    # The change that lets the rotation start can have the same time as the start.
-    (claims,) = (life for life in run.lives("NodeClaim") if name_of(life[0].obj) == attempt.claim)
-    *_, claim = (each.obj for each in claims if each.at <= attempt.at)
-    name = claim.get("status", {}).get("nodeName")
-    if name not in run.bad_nodes or not is_true(claim, "Drifted"):
-        return False
-    spoiled = run.bad_nodes[name].first(is_bad)
-    if spoiled is None or spoiled.at > attempt.at:
-        return False
-    for life in (life for life in run.lives("Pod") if node_of(life[-1].obj) == name):
-        versions = [each.obj for each in life if spoiled.at <= each.at <= attempt.at]
-        versions += filter(None, [life.before(spoiled.at)])
-        if any(node_of(pod) and fails_because_of(spoiled.obj, pod) for pod in versions):
-            return True
-    return False
-
-
-def _frees_a_dead_pod(run: Timeline, attempt: Attempt) -> bool:
-    """Return whether the node was Drifted, and a PDB kept a dead Pod there that may need the new image.
-
-    That Pod must have failed in the 12 hours before the drift, unless no Pod works on the node. See
-    docs/evaluate.md#a-pdb-can-get-healthy-pods-moved-by-day. ``healthy_pods_stopped_by_day`` counts
-    the cost.
-    """
-    moment = attempt.at + timedelta.resolution
-    (claim,) = (each for each in run.before("NodeClaim", moment) if name_of(each) == attempt.claim)
-    if not is_true(claim, "Drifted"):
-        return False
-    budgets = run.before("PodDisruptionBudget", moment)
-    closed = {
-        namespace_of(each)
-        for each in budgets
-        if not each["status"]["disruptionsAllowed"]
-        and each["spec"].get("unhealthyPodEvictionPolicy") != "AlwaysAllow"
-    }
-    node = claim["status"].get("nodeName")
-    pods = [pod for pod in run.before("Pod", moment) if is_service(pod) and node_of(pod) == node]
-    kept = [pod for pod in pods if namespace_of(pod) in closed and not is_serving(pod)]
-    if not any(map(is_serving, pods)):
-        return bool(kept)
-    drifted = changed_at(claim, "Drifted")
-    return any(drifted - 12 * HOUR <= changed_at(pod, "Ready") <= drifted for pod in kept)
 
 
 def healthy_pods_stopped_by_day(run: Timeline) -> list[Stop]:
@@ -474,15 +399,14 @@ def healthy_pods_stopped_by_day(run: Timeline) -> list[Stop]:
 
 
 def _evictions_of_living_pods(run: Timeline) -> Iterator[str]:
-    """Yield each eviction outside a move whose Pod was Ready or young, or whose node was not Drifted."""
+    """Yield each eviction or deletion outside a move whose Pod was Ready or young, or whose node was not Drifted."""
     for eviction in run.evictions_without_a_move:
         versions = (e.obj for e in run.life_of("Pod", eviction.uid) if e.at <= eviction.at)
         *_, pod = (each for each in versions if not is_terminating(each))
         claims = run.before("NodeClaim", eviction.at + timedelta.resolution)
         drifted = {e["status"].get("nodeName") for e in claims if is_true(e, "Drifted")}
         what = f"Pod {name_of(pod)} was evicted outside a move on {eviction.at:%a %d %b %H:%M}"
-        is_living = is_serving(pod) and not has_ready_replacement(run, pod, eviction.at)
-        if is_living or eviction.at - time_of(pod) < _RECOVERY_TIMEOUT:
+        if is_serving(pod) or eviction.at - time_of(pod) < _RECOVERY_TIMEOUT:
             yield f"{what}, although it was not dead"
         elif node_of(pod) not in drifted:
             yield f"{what}, although its node was not Drifted"
