@@ -118,8 +118,16 @@ class Api(TimedApi, Protocol):
         Raise NotFound if the NodeClaim does not exist, and Conflict if either value differs.
         """
 
-    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
-        """Delete a Pod. Raise NotFound if it does not exist, and Conflict if its UID differs."""
+    def delete_pod(
+        self,
+        namespace: str,
+        name: str,
+        *,
+        uid: str,
+        version: str | None = None,
+        dry_run: bool = False,
+    ) -> None:
+        """Delete a Pod. Raise NotFound if it is gone, and Conflict if its UID or resourceVersion differs."""
 
     def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
         """Evict the Pod with this UID. Return why the eviction was denied, or "" if it was accepted.
@@ -284,6 +292,15 @@ class ApiClient(BaseClient, Api):
             self.connection.delete(path, uid=uid, resource_version=resource_version)
 
     @override
-    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
+    def delete_pod(
+        self,
+        namespace: str,
+        name: str,
+        *,
+        uid: str,
+        version: str | None = None,
+        dry_run: bool = False,
+    ) -> None:
+        path = PODS.object_path(name, namespace)
         with self.connection.count("delete", PODS):
-            self.connection.delete(PODS.object_path(name, namespace), uid=uid)
+            self.connection.delete(path, uid=uid, resource_version=version, dry_run=dry_run)

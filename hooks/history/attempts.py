@@ -132,11 +132,8 @@ def attempt_of_move(record: VerificationRecord) -> Attempt:
 
 
 def _why_started(pool: Pool, claim: Claim, policy: Policy | None, started: datetime) -> str:
-    request = pool.request_for(claim.name, started)
-    if request is not None and request is pool.urgent:
+    if pool.is_urgent(claim.name, started):
         return "RequestedNow"
-    if claim.name in pool.broken_nodes:
-        return "Repair" if pool.failures is None else "Trial"
     if pool.lane_of(claim.name).for_drift == claim.name:
         return "Drift"
     if is_requested(pool, claim):

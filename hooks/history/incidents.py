@@ -42,10 +42,9 @@ def incidents_in(
         cause = next((f" {each.cause}." for each in broken if each.cause), "")
         what = f"{name_workloads(workloads)} did not recover after NodeClaim {claim} was rotated."
         yield _failed(broken[0].started, claim, what + cause, workloads)
-    if (failures := pool.failures) is None:
+    if (failures := pool.halt) is None:
         return
-    move = failures.move
-    failed = _failed(failures.at, move.claim, describe_failure(failures), move.workloads)
+    failed = _failed(failures.at, failures.claim, describe_failure(failures), failures.workloads)
     yield failed
     if policy is not None and halt_of(pool, policy):
         events = (write for write in writes if isinstance(write, EmitEvent))
@@ -70,7 +69,7 @@ def _evicted(pool: Pool, at: datetime) -> Incident:
 
 def is_halt_over(pool: Pool, policy: Policy | None) -> bool:
     """Return whether the NodePool is known not to be halted. A halt outlasts a missing policy."""
-    return pool.failures is None or (policy is not None and halt_of(pool, policy) is None)
+    return pool.halt is None or (policy is not None and halt_of(pool, policy) is None)
 
 
 def merge_incidents(views: Iterable[Incident]) -> tuple[Incident, ...]:
@@ -84,7 +83,7 @@ def merge_incidents(views: Iterable[Incident]) -> tuple[Incident, ...]:
         elif each.type != HALTED:
             failed[each.node_claim or each.at.isoformat()] = each
         elif halts and each.at <= (halts[-1].resumed_at or NEVER):
-            # A failure during a halt, such as that of a trial, begins no second halt.
+            # A failure during a halt, such as that of another NodePool, begins no second halt.
             known = halts[-1]
             halts[-1] = replace(
                 known,

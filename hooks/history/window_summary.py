@@ -105,8 +105,8 @@ def _times_of(pool: Pool) -> Iterator[datetime]:
     ends = (pool.last_failure_at, *(lane.last_rotation_at for lane in pool.lanes))
     yield from (at for at in ends if isinstance(at, datetime))
     yield from (each.at for each in pool.returns.moves)
-    if pool.failures is not None:
-        yield pool.failures.at
+    if pool.halt is not None:
+        yield pool.halt.at
 
 
 def summary_event(

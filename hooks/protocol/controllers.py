@@ -87,7 +87,17 @@ class _Target(TypedDict):
     name: str
 
 
+class _ResourceMetric(TypedDict, total=False):
+    name: str
+
+
+class _Metric(TypedDict, total=False):
+    resource: _ResourceMetric | None
+    containerResource: _ResourceMetric | None
+
+
 class _AutoscalerSpec(TypedDict):
+    metrics: NotRequired[list[_Metric] | None]
     scaleTargetRef: _Target
     maxReplicas: StrictInt
     minReplicas: NotRequired[StrictInt | None]
@@ -104,7 +114,11 @@ def parse_autoscaler(value: object) -> Autoscaler:
     meta, spec = shape["metadata"], shape["spec"]
     target, namespace = spec["scaleTargetRef"], meta.get("namespace") or ""
     limits = spec["maxReplicas"], _one_if_unset(spec.get("minReplicas"))
-    return Autoscaler(meta["name"], namespace, target["kind"], target["name"], *limits)
+    sources = (
+        e.get("resource") or e.get("containerResource") or {} for e in spec.get("metrics") or ()
+    )
+    on_memory = any(each.get("name") == "memory" for each in sources)
+    return Autoscaler(meta["name"], namespace, target["kind"], target["name"], *limits, on_memory)
 
 
 def parse_controller(kind: str, value: object) -> Controller:

@@ -4,6 +4,7 @@
 release can add some.
 """
 
+from collections.abc import Mapping
 from dataclasses import fields, is_dataclass
 from datetime import datetime
 from functools import lru_cache
@@ -11,29 +12,30 @@ from typing import Any, Final, TypeVar
 
 from pydantic import ValidationError
 
+from hooks.protocol.former_records import FORMER_TRIALS, FORMER_TYPES, Conversion
 from hooks.protocol.validation import adapter_for
 from hooks.rotation.model.disruption import ManagedBudgets
+from hooks.rotation.model.healing import Healing
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.moves import MoveState, Returns
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import (
     DriftProbe,
-    FailedRotations,
     HealthUnknown,
     Shortages,
     Unrecovered,
     VerificationRecord,
-    Watch,
 )
-from hooks.rotation.model.urgent import Repairs, UrgentRequest
+from hooks.rotation.model.trial import Halt, Trial
+from hooks.rotation.model.urgent import UrgentRequest
 
 # Two functions share these constraints, which type parameters would have to repeat.
 Record = TypeVar(
     "Record",
     VerificationRecord,
-    Watch,
-    FailedRotations,
+    Trial,
+    Halt,
     Unrecovered,
     Shortages,
     DriftProbe,
@@ -43,7 +45,7 @@ Record = TypeVar(
     MoveState,
     Returns,
     UrgentRequest,
-    Repairs,
+    Healing,
     ManagedBudgets,
 )
 
@@ -64,8 +66,20 @@ def _parse(kind: type, text: str) -> Any:  # noqa: ANN401 - the cache cannot be 
     try:
         record: object = adapter_for(kind).validate_json(text, strict=True)
     except ValidationError:
-        return Malformed(text)
+        return _convert(FORMER_TYPES[kind], text) if kind in FORMER_TYPES else Malformed(text)
     return record if _has_valid_times(record) else Malformed(text)
+
+
+def _convert(conversion: Conversion, text: str) -> Any:  # noqa: ANN401 - each has its own result
+    kind, convert = conversion
+    record = _parse(kind, text)
+    return record if isinstance(record, Malformed) else convert(record)
+
+
+def former_trials(annotations: Mapping[str, object]) -> dict[str, Trial | Malformed | None]:
+    """Return the trials that an earlier release has stored, by the keys of their annotations."""
+    present = (key for key in FORMER_TRIALS if key in annotations)
+    return {key: _convert(FORMER_TRIALS[key], str(annotations[key])) for key in present}
 
 
 def _has_valid_times(value: object) -> bool:

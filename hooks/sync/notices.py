@@ -32,7 +32,7 @@ def _after(obs: Observation, reader: Reader, decision: Decision) -> Observation:
     """Return the observation with the return that the decision begins, and without the halt that it ends."""
     pool = obs.pool
     if decision.annotations.get(names.VERIFICATION_FAILED, "") is None:
-        pool = replace(pool, failures=None)
+        pool = replace(pool, halt=None)
     if decision.move is not None:
         claims = (
             replace(claim, move=decision.move) if claim.name == decision.claim else claim

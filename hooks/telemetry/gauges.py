@@ -13,7 +13,7 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.present import Present
-from hooks.rotation.model.records import FailedRotations
+from hooks.rotation.model.trial import Halt
 from hooks.rotation.state.halt import name_image, name_workloads
 from hooks.telemetry import definitions
 from hooks.telemetry.definitions import Metric
@@ -63,13 +63,13 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
     }
 
 
-def halt_labels_of(halt: FailedRotations) -> tuple[str, ...]:
+def halt_labels_of(halt: Halt) -> tuple[str, ...]:
     """Return the values of the labels of ``noderotation_halt_info`` that follow ``nodepool``."""
     # Prometheus drops a label whose value is empty, so a missing value is spelled out.
     values = (
-        name_workloads(halt.move.workloads) or "none",
-        name_image(halt.move.new),
-        name_image(halt.move.old),
+        name_workloads(halt.workloads) or "none",
+        name_image(halt.trial.new),
+        name_image(halt.trial.old),
         "none" if halt.deadline is None else format_timestamp(halt.deadline),
     )
     return tuple(value[:MAX_LABEL_LENGTH] for value in values)

@@ -12,6 +12,10 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [patch]
+  # The hook server deletes a dead Pod on a Drifted node if the Pod's PodDisruptionBudget refuses the eviction.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [delete]
   # Before it detaches a Pod, the hook server checks that the namespace has room for an extra Pod.
   - apiGroups: [""]
     resources: [resourcequotas]

@@ -29,9 +29,9 @@ def _warning_after_failures(pool: Pool, claims: Iterable[Claim]) -> str:
     returns = pool.returns.standing
     revisions = [each.revision for each in returns]
     workloads = [workload.title for each in returns for workload in each.failed_workloads]
-    if pool.failures is not None:
-        revisions.append(pool.failures.move.new)
-        workloads += (workload.title for workload in pool.failures.move.workloads)
+    if pool.halt is not None:
+        revisions.append(pool.halt.trial.new)
+        workloads += (workload.title for workload in pool.halt.workloads)
     if not revisions:
         return ""
     kept = {each.claim for each in returns}

@@ -56,7 +56,7 @@ def _describe(fleet: Fleet, view: View) -> str:
     )
     if others:
         text += f" The same is true of {counted(len(others), 'other workload')}."
-    if view.pool.failures is None:
+    if view.pool.halt is None:
         text += (
             " If that lasts, suspect the new image or template, and do not relax a PodDisruptionBudget."
             " Any forecast depends on whether those Pods become Ready."

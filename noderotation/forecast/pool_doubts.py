@@ -137,7 +137,7 @@ def _template_doubts(fleet: Fleet, old: Pool, new: Pool, claims: Sequence[Claim]
         return
     if not fleet.pods and (new.taints, new.requirements) != (old.taints, old.requirements):
         yield f"The input has no Pods, so it does not show whether they can still run in NodePool {new.name}."
-    if new.failures is not None or new.returns.moves:
+    if new.halt is not None or new.returns.moves:
         yield (
             f"Pods have failed on new nodes of NodePool {new.name}. The forecast does not model whether"
             " the new template fixes that."

@@ -47,7 +47,6 @@ from noderotation.forecast.model.status.present_status import describe_down
 from noderotation.forecast.model.status.safety_status import (
     broken_workloads_of,
     describe_broken,
-    describe_repairs,
     drift_loop_of,
 )
 from noderotation.forecast.new_node_notes import new_node_notes
@@ -368,8 +367,6 @@ def _safety_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
             # The plan itself counts only the outages that have yet to begin.
             if down := describe_down(fleet, pool, plan.now):
                 message = f"{down} {message}"
-            if repairs := describe_repairs(pool, plan.now):
-                message += f" {repairs} The plan shows what happens if the Pods do not recover."
             yield check_report.Row(Finding("fatal", Reason.HALTED, message), policy.name, pool.name)
         for broken in broken_workloads_of(fleet, pool):
             finding = Finding("warning", names.WORKLOAD_NOT_RECOVERED, describe_broken(broken))

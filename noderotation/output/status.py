@@ -143,8 +143,8 @@ def _unexplained_drift(
     # The progress of a request already says what happens to its nodes.
     if unblocked(requested.values()) and drifted <= requested.keys():
         drift = [each for each in drift if each.budgets.problem]
-    # So do the lines about a repair, which replaces a Drifted node in spite of the halt.
-    repairing = {each.pool for each in pools if each.safety.halt and each.safety.repairs}
+    # So do the lines about healing, which replaces dead Pods in spite of the halt.
+    repairing = {each.pool for each in pools if each.safety.halt and each.safety.healing}
     return [each for each in drift if each.pool.name not in repairing or each.budgets.problem]
 
 

@@ -178,10 +178,6 @@ def _why_it_stays(life: SimulatedNode) -> str:
 
 
 def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo) -> str:
-    if rotation.repair:
-        return (
-            "rotated as a repair, because its Pods fail and its image or template has been changed"
-        )
     parts = [_TRIGGER_PHRASES[life.trigger], *_closing_phrase(rotation.closed, time_zone)]
     if life.deadline is not None and life.deadline > rotation.start:
         parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
@@ -475,8 +471,8 @@ def _describe_successor(flight: ActiveRotation) -> str:
 def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
     """Yield a line for each pending verification, broken workload and return, and for other failures."""
     yield from move_first.status_lines(pool)
-    if pool.safety.repairs:
-        yield pool.safety.repairs
+    if pool.safety.healing:
+        yield pool.safety.healing
     halt = pool.safety.halt
     if halt is None:
         yield from map(describe_broken, pool.safety.broken)

@@ -14,7 +14,6 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import PatchClaim, UndoRestarts, UnprotectNode, Write
-from hooks.rotation.move.detached import detached_by_move, restore
 from hooks.rotation.state.annotations import record_attempt_end
 from hooks.rotation.state.node_marks import marked_for, unprotect_change
 from hooks.rotation.state.records import protecting_claims
@@ -52,9 +51,7 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     failed = record_attempt_end(ClaimState.FAILED, obs.now)
     # The request alone must not name the Node whose restarts are undone.
     moved = (reader.claim(claim.name) for claim in orphaned if claim.has_begun_move)
-    for claim in (claim for claim in moved if claim and claim.has_begun_move):
-        writes.append(UndoRestarts(claim.node_name, obs.now))
-        writes += restore(detached_by_move(reader, claim), claim.node_name)
+    writes += (UndoRestarts(c.node_name, obs.now) for c in moved if c and c.has_begun_move)
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
     # Nodes are cleaned up without a log line. Each NodeClaim is logged as a warning, because noderotation
     # never leaves a NodeClaim in this state, even if it crashes.

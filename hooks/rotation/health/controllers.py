@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Final, NamedTuple
 
 from hooks import names
@@ -192,6 +193,17 @@ def read_pods(reader: Reader, workload: Workload, most: int = LIST_LIMIT) -> lis
     if family := _family_of(reader, workload):
         return [pod for pod in pods if _is_in_family(reader, pod, family)]
     return [pod for pod in pods if belongs_to(pod, workload)]
+
+
+def has_stopping_pod(reader: Reader, workload: Workload, now: datetime) -> bool:
+    """Return whether one of the workload's Pods is in its grace period. A very large one has none."""
+    selector = selector_of(reader, workload)
+    with suppress(ListTooLongError):
+        listed = (
+            () if selector is None else reader.active_pods(workload.namespace, selector, LIST_LIMIT)
+        )
+        return any(pod.deleting and not pod.is_stuck_terminating(now) for pod in listed)
+    return False
 
 
 def read_health(reader: Reader, workload: Workload) -> Health:

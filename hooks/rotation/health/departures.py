@@ -89,5 +89,4 @@ def with_departed_workloads(
         versions=joined_versions((*record.versions.split(","), *at_start.versions.split(","))),
         startups=tuple(sorted((dict(record.startups) | dict(at_start.startups)).items())),
         unsteady=tuple(dict.fromkeys((*record.unsteady, *at_start.unsteady))),
-        slow_anywhere=tuple(dict.fromkeys((*record.slow_anywhere, *at_start.slow_anywhere))),
     )

@@ -1,12 +1,11 @@
 """Reads from the NodeClaims' drift whether a user has changed the image or the template."""
 
-from collections.abc import Iterable, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.records import FailedRotations, VerificationRecord
+from hooks.rotation.model.trial import Halt, Trial
 
 EARLY_DRIFT: Final = timedelta(minutes=10)
 """The age up to which the drift of a node is suspicious. Karpenter marks all nodes within this time too."""
@@ -22,73 +21,57 @@ def is_newer_than_drift(claim: Claim, drifted: Claim) -> bool:
     return drifted.drifted_at is not None and claim.created > drifted.drifted_at
 
 
-def is_outdated(obs: Observation, claim: Claim, record: VerificationRecord | None = None) -> bool:
-    """Return whether a change has made the node Drifted. In a drift loop, every node is Drifted without one.
-
-    ``record`` is the rotation whose successor the node may be.
-    """
+def is_outdated(obs: Observation, claim: Claim) -> bool:
+    """Return whether a change has made the node Drifted. In a drift loop, nodes drift without one."""
     # Karpenter's condition is the judge, because it compares hashes only within one hash version.
-    if not claim.drifted:
-        return False
-    if claim.revision.nodepool_hash != obs.pool.template_hash:
-        return True
-    if record is not None and claim.node_name == record.successor:
-        return not record.drifted
-    # The first nodes of this revision were not Drifted from their launch.
-    if record is not None and claim.revision == record.new and not record.drifted:
-        return True
-    return not drifted_early(claim)
+    has_other_template = claim.revision.nodepool_hash != obs.pool.template_hash
+    return claim.drifted and (has_other_template or not drifted_early(claim))
 
 
-def _hosts_of(record: VerificationRecord, others: Iterable[str]) -> set[str]:
-    return {record.successor, *record.hosts, *others} - {""}
-
-
-def failed_claims(
-    obs: Observation, record: VerificationRecord, hosts: Iterable[str] = ()
-) -> list[Claim]:
-    """Return the nodes to which a failed rotation has moved Pods, and the others of their new revision."""
-    named = _hosts_of(record, hosts)
+def failed_claims(obs: Observation, trial: Trial) -> list[Claim]:
+    """Return the nodes that have failed the trial, and the others of their new revision."""
     return [
         claim
         for claim in obs.claims
-        if claim.node_name in named or claim.revision == record.new != record.old
+        if claim.node_name in trial.nodes
+        or (claim.revision.is_like(trial.new) and not trial.old.is_like(trial.new))
     ]
 
 
-def next_node_differs(
-    obs: Observation, record: VerificationRecord, hosts: Sequence[str] = ()
-) -> bool:
-    """Return whether the NodePool's next node will differ from those on which the rotation's Pods failed.
+def new_claims(obs: Observation, trial: Trial) -> list[Claim]:
+    """Return the nodes that have failed the trial, those that are like them, and those created since."""
+    own = obs.of_pool(trial.pool)
+    failed = {claim.name for claim in failed_claims(own, trial)}
+    return [claim for claim in own.claims if claim.name in failed or claim.created >= trial.since]
 
-    Halts, returns, repairs and ``status`` all ask this function. ``hosts`` names further failed Nodes.
+
+def next_node_differs(obs: Observation, trial: Trial, failed_at: datetime) -> bool:
+    """Return whether the NodePool's next node will differ from those that have failed the trial.
+
+    Halts, returns, healing and ``status`` all ask this function.
     """
     # Karpenter no longer updates the conditions of a node that it drains.
-    failed = [c for c in failed_claims(obs, record, hosts) if c.drifted or not c.deleting]
+    failed = [c for c in failed_claims(obs, trial) if c.drifted or not c.deleting]
     # A node can be Drifted for what its revision does not show, so those on which Pods failed come first.
-    named = _hosts_of(record, hosts)
-    failed = [claim for claim in failed if claim.node_name in named] or failed
+    failed = [claim for claim in failed if claim.node_name in trial.nodes] or failed
     if not all(claim.drifted for claim in failed):
         return False
-    if any(is_outdated(obs, claim, record) for claim in failed):
+    if any(is_outdated(obs, c) or (c.drifted_at or failed_at) > failed_at for c in failed):
         return True
     current = [c for c in obs.claims if c.registered and not c.drifted and not c.deleting]
-    # After a pin, the old nodes are no longer Drifted. If the successor always was, they never were.
-    old = (claim for claim in current if claim.created < record.started)
-    if (
-        record.changes_revision
-        and not record.drifted
-        and any(c.revision == record.old for c in old)
-    ):
+    # After a pin, the old nodes are no longer Drifted.
+    old = (claim for claim in current if claim.created < trial.since)
+    if trial.changes_revision and any(claim.revision.is_like(trial.old) for claim in old):
         return True
-    if failed or record.new is None:
+    if failed or trial.new is None:
         return False
     # No failed node is left, so only the stored revision can be compared.
-    if obs.pool.template_hash not in {"", record.new.nodepool_hash}:
+    is_rehashed = any(claim.revision.is_rehashed(trial.new) for claim in obs.claims)
+    if obs.pool.template_hash not in {"", trial.new.nodepool_hash} and not is_rehashed:
         return True
-    return any(c.created >= record.started and c.revision != record.new for c in current)
+    return any(c.created >= trial.since and not c.revision.is_like(trial.new) for c in current)
 
 
-def is_corrected(obs: Observation, halt: FailedRotations) -> bool:
+def is_corrected(obs: Observation, halt: Halt) -> bool:
     """Return whether the next node will differ from all nodes that the halt blames."""
-    return next_node_differs(obs.of_pool(halt.move.pool), halt.move, halt.faulty)
+    return next_node_differs(obs.of_pool(halt.trial.pool), halt.trial, halt.at)

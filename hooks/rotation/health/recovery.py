@@ -17,12 +17,14 @@ from hooks.rotation.health.controllers import (
     workload_of,
     workloads_of_pods,
 )
+from hooks.rotation.health.dead_pods import read_siblings
 from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge, time_needed_to_start
 from hooks.rotation.health.versions import has_same_version, workload_hash
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import VerificationRecord, Workload
+from hooks.rotation.model.trial import Trial
 from hooks.rotation.model.verdicts import Cause, Verdict
 
 SLOW_STARTUP: Final = timedelta(minutes=5)
@@ -129,7 +131,6 @@ def terms_after_drain(record: VerificationRecord, safety: Safety, workload: Work
         safety.recovery_timeout,
         startup_allowance(record, workload),
         was_unsteady=workload_hash(workload) in record.unsteady,
-        is_slow_anywhere=workload_hash(workload) in record.slow_anywhere,
         changes_revision=record.changes_revision,
     )
 
@@ -145,13 +146,17 @@ def judge_moved_pods(
     ]
 
 
+def judge_new_pods(
+    reader: Reader, trial: Trial, workload: Workload, terms: Terms, now: datetime
+) -> list[Verdict]:
+    """Return the verdicts on those of the workload's Pods that were created since the trial began."""
+    pods = read_siblings(reader, workload, trial.nodes)
+    return [judge(pod, now, terms) for pod in pods if pod.is_newer(trial.since)]
+
+
 def pods_after_drain(reader: Reader, record: VerificationRecord, workload: Workload) -> list[Pod]:
     """Return the workload's Pods. For a very large workload, the successor's Pods stand for all."""
-    try:
-        return read_pods(reader, workload)
-    except ListTooLongError:
-        pods = reader.pods_on(record.successor) if record.successor else ()
-        return [pod for pod in pods if belongs_to(pod, workload) and not pod.deleting]
+    return list(read_siblings(reader, workload, filter(None, (record.successor,))))
 
 
 def moved_pods(reader: Reader, record: VerificationRecord, workload: Workload) -> list[Pod]:
@@ -186,7 +191,7 @@ def is_progressing(
     if not all(pod.is_newer(recently) for pod in unready):
         return False
     if workload.finite:
-        return not has_only_failed(reader, record, workload)
+        return not _has_only_failed(reader, record, workload)
     drained = record.finished
     working = {version_of(pod) for pod in pods if pod.ready and pod.is_newer(drained)} - {None}
     return bool(unready) and all(version_of(pod) in working for pod in unready)
@@ -203,11 +208,20 @@ def is_stuck(
     return bool(quote_cause(reader, workload, ()))
 
 
-def has_only_failed(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
+def _has_only_failed(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
     """Return whether Pods of a Job have failed on the successor, and none has succeeded there."""
     pods = reader.pods_on(record.successor) if record.successor else ()
     phases = {pod.phase for pod in pods if belongs_to(pod, workload)}
     return "Failed" in phases and "Succeeded" not in phases
+
+
+def lags_during_drain(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
+    """Return whether the workload lacks Ready Pods, or a canary has a new Pod of it that is not Ready."""
+    if missing_pods(reader, workload, record.started):
+        return True
+    # The graceful drain keeps the old Pod Ready while its replacement fails.
+    was_steady = record.canary and not workload.unready and not workload.finite
+    return was_steady and not all(pod.ready for pod in moved_pods(reader, record, workload))
 
 
 def quote_cause(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> str:

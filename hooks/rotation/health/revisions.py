@@ -56,7 +56,11 @@ def proven_at(
     Without ``counts_own_pods``, the Pods of Metacontroller and noderotation prove nothing.
     """
     nodes = sorted(
-        (c for c in claims if c.revision == revision and c.ready and not (c.deleting or c.drifted)),
+        (
+            c
+            for c in claims
+            if c.revision.is_like(revision) and c.ready and not (c.deleting or c.drifted)
+        ),
         key=lambda claim: (claim.name != first, claim.created, claim.name),
     )
     earliest = None

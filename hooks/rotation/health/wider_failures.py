@@ -11,13 +11,13 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.health.controllers import workload_of
-from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.health.verdict import LONGEST_BACKOFF, Terms, failing_since, has_worked, judge
 from hooks.rotation.model.durations import ALWAYS, NEVER
+from hooks.rotation.model.healing import Eviction
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Workload
-from hooks.rotation.model.urgent import Eviction
 from hooks.rotation.model.verdicts import Sign, Verdict
 from hooks.rotation.successor.pod_requests import is_disrupted
 
@@ -70,13 +70,9 @@ class ControlGroup:
 
 
 def read_control_group(
-    reader: Reader, obs: Observation, failures: Sequence[FailingPod], terms: Terms
+    reader: Reader, obs: Observation, old: Sequence[Claim], terms: Terms
 ) -> ControlGroup:
-    """Return what the old nodes show, to which the failures on the new ones are compared."""
-    suspects = {each.pod.node_name for each in failures}
-    revisions = {each.rotation.new for each in failures if each.rotation.new != each.rotation.old}
-    old = [c for c in obs.claims if c.drifted and c.node_name and c.revision not in revisions]
-    old = sorted((c for c in old if c.node_name not in suspects), key=lambda claim: claim.created)
+    """Return what the ``old`` nodes show, to which the failures on the new ones are compared."""
     pods = (pod for claim in old[:_MAX_OLD_NODES] for pod in reader.pods_on(claim.node_name))
     services = (pod for pod in pods if is_disrupted(pod) and not pod.runs_to_completion)
     verdicts = [judge(pod, obs.now, terms) for pod in services]

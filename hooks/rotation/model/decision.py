@@ -15,9 +15,11 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.moves import MoveState, Return
 from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.present import Present
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import FailedRotations, Workload
+from hooks.rotation.model.records import Workload
+from hooks.rotation.model.trial import Halt
 from hooks.rotation.model.writes import EmitEvent, Write
 
 DEFAULT_RESYNC_DELAY: Final = timedelta(seconds=60)
@@ -172,7 +174,7 @@ class PoolGauges:
     """Whether a rotation onto an unproven revision is in progress or is being verified."""
     health_unknown: bool = False
     """Whether a rotation or a verification waits because the health of a workload cannot be determined."""
-    halt: FailedRotations | None = None
+    halt: Halt | None = None
     """The failures that have halted the NodePool, or None if the NodePool is not halted."""
     halt_urgent: bool = False
     """Whether the NodePool is halted, and its image or template has not been corrected."""
@@ -227,6 +229,8 @@ class Decision:
     events: tuple[EmitEvent, ...] = ()
     move: MoveState | None = None
     """The record that the old NodeClaim has after the writes, if this step continues a move."""
+    spare_pods: tuple[Pod, ...] = ()
+    """The detached Pods that this move no longer needs."""
     census: SkipCounts = ()
     examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
     """The results of the Node checks, by NodeClaim UID. The hook server caches them for a minute."""

@@ -23,7 +23,8 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, ReadError
-from hooks.rotation.model.records import VerificationRecord, Workload
+from hooks.rotation.model.records import Workload
+from hooks.rotation.model.trial import Trial
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.progress import read_members
 from hooks.rotation.policy.unrotatable import could_surge
@@ -79,16 +80,9 @@ def can_be_avoided(own: Pool, entry: Return, now: datetime) -> bool:
     return could_surge(own) and now - entry.at > _TIME_BEFORE_AVOIDING
 
 
-def rotation_of(entry: Return, old: Claim) -> VerificationRecord:
-    """Return the attempt that has gone back to the node ``old``, in the form of a failed rotation."""
-    return VerificationRecord(
-        old.name,
-        entry.at,
-        old=old.revision,
-        new=entry.revision,
-        successor=entry.successor,
-        pool=entry.pool,
-    )
+def trial_of_return(entry: Return, old: Claim) -> Trial:
+    """Return the trial that the successor has failed, from which a move has gone back to ``old``."""
+    return Trial(entry.at, old.revision, entry.revision, (entry.successor,), pool=entry.pool)
 
 
 def superseded(entry: Return) -> Return:
@@ -137,7 +131,9 @@ def _has_started_elsewhere(
         return True
     if failure.points_to is Cause.REVISION and entry.revision is not None:
         alike = (
-            claim for claim in claims if claim.revision == entry.revision and not claim.drifted
+            claim
+            for claim in claims
+            if claim.revision.is_like(entry.revision) and not claim.drifted
         )
         return any(claim.node_name == pod.node_name for claim in alike)
     # The Pod that was sent back can land on any node that still has its image.

@@ -101,7 +101,7 @@ def with_departures(
             grace=int(pods[0].grace.total_seconds()),
             stake=_stake_of(reader, workload, pods[0]),
             was_unsteady=workload_hash(workload) in record.unsteady,
-            is_slow_anywhere=workload_hash(workload) in record.slow_anywhere,
+            is_slow_anywhere=workload_key(pods[0]) in slow_anywhere(reader),
         )
         known = workloads.get(workload.identity, departed)
         workloads[workload.identity] = replace(

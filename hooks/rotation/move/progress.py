@@ -85,6 +85,11 @@ class Progress:
     """The Pods that this move has detached. They count as evicted, although they still run."""
 
     @property
+    def is_down(self) -> bool:
+        """Whether no Pod of the workload serves, not even a detached one."""
+        return not self.ready and not any(pod.ready for pod in self.detached)
+
+    @property
     def needs_deletion(self) -> bool:
         """Whether the workload cannot wait for the end of the move, because a stuck Pod blocks it."""
         if not self.stuck:

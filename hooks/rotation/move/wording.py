@@ -42,8 +42,7 @@ def describe_wait(workloads: Sequence[Progress]) -> str:
 
 def describe_outages(workloads: Sequence[Progress], now: datetime) -> str:
     """Return a sentence about the workloads that are down as a move goes back, or "". It stays true."""
-    short = (each for each in workloads if each.missing and not each.ready)
-    down = [each.record for each in short if not any(pod.ready for pod in each.detached)]
+    down = [each.record for each in workloads if each.missing and each.is_down]
     if not down:
         return ""
     titles = format_name_list([each.workload.title for each in down], 3)

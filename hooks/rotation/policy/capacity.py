@@ -20,8 +20,6 @@ from hooks.rotation.policy.windows import OpenTime
 class Priority(IntEnum):
     """The groups in which due nodes are rotated. Within a group, the node that expires first comes first."""
 
-    BROKEN = -2
-    """The nodes that need a repair. Their Pods are down already."""
     EXPIRING = -1
     """Under ``maxAge``, the nodes that are also due for their expiry. An overdue node must not delay them."""
     NORMAL = 0

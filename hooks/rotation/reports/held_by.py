@@ -35,7 +35,7 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         )
     if isinstance(policy, InvalidPolicy):
         # Whether the failures would halt the NodePool depends on the policy's failureThreshold.
-        pool = replace(pool, failures=None)
+        pool = replace(pool, halt=None)
         policy = DEFAULT_POLICY
     if policy.move_first and pool.move_problem:
         why = (

@@ -10,6 +10,7 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import MoveRefusals, MoveState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Notice
+from hooks.rotation.move.overlap import old_pod_of
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import (
@@ -51,7 +52,7 @@ def stops_first_event(rotation: Rotation, workload: Progress) -> EmitEvent:
         why = "its new Pod does not become Ready beside the old one, and the node is on its last chance"
     note = (
         f"{title} will be down until its Pod has restarted, because {why}. noderotation evicts Pod"
-        f" {workload.to_move[0].key} first, and goes back if the replacement fails."
+        f" {old_pod_of(workload).key} first, and goes back if the replacement fails."
     )
     event = attempt_event(rotation.pool, rotation.claim, names.POD_STOPS_FIRST, note, rotation.now)
     return replace(event, name=event_name(event.name, title), topic="")

@@ -12,7 +12,8 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Broken, DriftProbe, FailedRotations, VerificationRecord
+from hooks.rotation.model.records import Broken, DriftProbe, VerificationRecord
+from hooks.rotation.model.trial import Halt
 from hooks.rotation.model.writes import EmitEvent, Notice
 from hooks.rotation.policy.schedule import drift_deadline
 from hooks.rotation.reports.events import (
@@ -59,15 +60,18 @@ def verification_event(
     return event_about(pool, name, reason, note, now)
 
 
-def failed_verification_event(pool: Pool, failures: FailedRotations, now: datetime) -> EmitEvent:
-    """Return the Warning that a rotation has failed verification."""
-    advice = "Check the new node and its Pods."
-    if failures.has_unjoined_nodes or (failures.move.new is None and not failures.move.successor):
-        advice = (
-            "Check whether Karpenter has launched a node, and why it has not joined the cluster."
-        )
-    note = f"{describe_failure(failures)} {advice}"
-    return verification_event(pool, failures.move, names.VERIFICATION_HAS_FAILED, note, now)
+def _halt_event(pool: Pool, halt: Halt, reason: str, note: str, now: datetime) -> EmitEvent:
+    name = event_name(pool.uid, halt.claim, format_timestamp(halt.trial.since), reason)
+    return event_about(pool, name, reason, note, now)
+
+
+def failed_trial_event(pool: Pool, halt: Halt, now: datetime) -> EmitEvent:
+    """Return the Warning that new nodes have failed their trial."""
+    advice = "Check whether Karpenter has launched a node, and why it has not joined the cluster."
+    if halt.trial.nodes:
+        advice = "Check the new node and its Pods."
+    note = f"{describe_failure(halt)} {advice}"
+    return _halt_event(pool, halt, names.VERIFICATION_HAS_FAILED, note, now)
 
 
 def not_recovered_event(
@@ -83,9 +87,9 @@ def not_recovered_event(
     return verification_event(pool, record, names.WORKLOAD_NOT_RECOVERED, note, now)
 
 
-def halted_event(view: View, failures: FailedRotations) -> EmitEvent:
+def halted_event(view: View, failures: Halt) -> EmitEvent:
     """Return the Warning that the NodePool is halted, which begins with the present state."""
-    pool = replace(view.pool, failures=failures)
+    pool = replace(view.pool, halt=failures)
     note = describe_halt(pool.name, failures)
     event = _repeated_event(pool, names.ROTATION_HALTED, failures.at, note, view.now)
     if event.name in view.obs.emitted_events:
@@ -107,10 +111,10 @@ def halted_event(view: View, failures: FailedRotations) -> EmitEvent:
     return replace(event, notice=notice)
 
 
-def resumed_event(pool: Pool, failures: FailedRotations, why: str, now: datetime) -> EmitEvent:
+def resumed_event(pool: Pool, failures: Halt, why: str, now: datetime) -> EmitEvent:
     """Return the Event that reports that a halt has ended, because of ``why``."""
     note = f"The NodePool is no longer halted, because {why}. Rotations resume."
-    event = verification_event(pool, failures.move, names.ROTATION_RESUMED, note, now)
+    event = _halt_event(pool, failures, names.ROTATION_RESUMED, note, now)
     advice = f"Run `noderotation plan --pool {pool.name}` to see whether all nodes are still rotated in time."
     return replace(event, notice=Notice(f"NodePool {pool.name} is no longer halted", advice))
 
@@ -118,12 +122,12 @@ def resumed_event(pool: Pool, failures: FailedRotations, why: str, now: datetime
 def drift_loop_event(pool: Pool, probe: DriftProbe, now: datetime) -> EmitEvent:
     """Return the Warning that the NodePool's new nodes are Drifted from their creation."""
     effect = (
-        "noderotation rotates no more drifted nodes until the NodePool's template changes, or "
-        f"until you run `noderotation resume {pool.name}`."
+        "noderotation rotates no more drifted nodes for a week, unless the NodePool's template changes, or "
+        f"you run `noderotation resume {pool.name}`."
     )
     note = (
-        f"Karpenter marked both NodeClaim {probe.claim} and its replacement, NodeClaim"
-        f" {probe.looping}, as Drifted right after creating them. {effect} To find the cause,"
+        f"Karpenter marks new nodes as Drifted right after creating them, most recently NodeClaim"
+        f" {probe.looping}, which replaced NodeClaim {probe.claim}. {effect} To find the cause,"
         " look at the reason of the new NodeClaim's Drifted condition."
     )
     return _repeated_event(pool, Reason.DRIFT_LOOP, probe.started, note, now)

@@ -2,11 +2,11 @@
 
 from collections.abc import Sequence
 
+from hooks.rotation.model.healing import EVICTION_TIME
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import DEFAULT_POLICY
-from hooks.rotation.model.urgent import EVICTION_TIME
 
 
 def is_evicting(obs: Observation) -> bool:
@@ -21,8 +21,8 @@ def is_evicting(obs: Observation) -> bool:
     return any(latest <= claim.created < latest + EVICTION_TIME for claim in starting)
 
 
-def repairable_claims(pool: Pool, claims: Sequence[Claim]) -> list[Claim]:
-    """Return the Drifted nodes that a repair may close and evict Pods from.
+def claims_to_heal(pool: Pool, claims: Sequence[Claim]) -> list[Claim]:
+    """Return the Drifted nodes that healing may close and evict Pods from.
 
     The old node of a rotation is left alone, because it is the way back for the moved Pods.
     """
@@ -35,7 +35,7 @@ def claims_to_close(obs: Observation) -> list[Claim]:
     """Return all Drifted nodes while dead Pods are evicted, and afterwards those that have lost one."""
     if not obs.pool.evictions:
         return []
-    claims = repairable_claims(obs.pool, obs.claims)
+    claims = claims_to_heal(obs.pool, obs.claims)
     if is_evicting(obs):
         return claims
     # Pods that have gone back to a node may work nowhere else.

@@ -8,6 +8,7 @@ from datetime import datetime
 from hooks.rotation.health.recovery import time_to_recover
 from hooks.rotation.model.disruption import ManagedBudgets
 from hooks.rotation.model.durations import add_clamped, format_timestamp
+from hooks.rotation.model.healing import Healing
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.moves import MoveState, Returns
@@ -15,22 +16,21 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import (
     DriftProbe,
-    FailedRotations,
     HealthUnknown,
     Revision,
     Shortages,
     Unrecovered,
     VerificationRecord,
-    Watch,
     Workload,
 )
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.urgent import UrgentRequest
 
 
 def to_annotation(
     record: VerificationRecord
-    | Watch
-    | FailedRotations
+    | Trial
+    | Halt
     | Unrecovered
     | Shortages
     | DriftProbe
@@ -40,6 +40,7 @@ def to_annotation(
     | MoveState
     | Returns
     | UrgentRequest
+    | Healing
     | ManagedBudgets,
 ) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""

@@ -16,7 +16,6 @@ from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, UndoRestarts, Write
-from hooks.rotation.move.detached import detached_by_move, restore
 from hooks.rotation.policy.governance import NOT_GOVERNED
 from hooks.rotation.reports import events
 from hooks.rotation.state.annotations import (
@@ -44,15 +43,9 @@ def _abandon_move(view: View) -> tuple[Write, ...]:
     rotation = Rotation(view, claim)
     return (
         rotation.claim_precondition(),
-        *_undo_move(rotation),
+        UndoRestarts(claim.node_name, view.now),
         rotation.patch(record_attempt_end(None, view.now)),
     )
-
-
-def _undo_move(rotation: Rotation) -> tuple[Write, ...]:
-    claim = rotation.claim
-    detached = restore(detached_by_move(rotation.reader, claim), claim.node_name)
-    return (UndoRestarts(claim.node_name, rotation.now), *detached)
 
 
 def completed(view: View) -> Decision:
@@ -101,10 +94,6 @@ def deleted_by_others(rotation: Rotation) -> Decision:
     # The Event counts the outcome as "expired", whoever deleted the NodeClaim.
     announce = events.expired_event(rotation.view)
     end_attempt = rotation.patch(record_attempt_end(ClaimState.EXPIRED, rotation.now))
-    # The drain evicts the old node's detached Pods. Given back, one would cost its replacement its place.
-    claim = rotation.claim
-    detached = detached_by_move(rotation.reader, claim) if claim.has_begun_move else ()
-    elsewhere = restore((p for p in detached if p.node_name != claim.node_name), claim.node_name)
     return Decision(
         Step.DELETED_BY_OTHERS,
         Reason.ROTATION_EXPIRED,
@@ -112,7 +101,6 @@ def deleted_by_others(rotation: Rotation) -> Decision:
         # Create the Event before marking the NodeClaim, so that a crash in between cannot lose the Event.
         writes=(
             rotation.claim_precondition(),
-            *elsewhere,
             *unprotect(rotation.view),
             announce,
             end_attempt,
@@ -152,7 +140,7 @@ def governance_lost(rotation: Rotation) -> Decision:
         created_during_attempt(other, claim) and not other.deleting for other in view.obs.all_claims
     )
     needs_cleanup = has_new_node and rotation.is_surge and claim.state is ClaimState.PENDING
-    undo = _undo_move(rotation) if claim.has_begun_move else ()
+    undo = (UndoRestarts(claim.node_name, view.now),) if claim.has_begun_move else ()
     if needs_cleanup and (view.kept_placeholder is not None or view.lane.delete_decided):
         # As in a rollback, the new node may be deleted only after a hook response has removed the
         # placeholder Pod.

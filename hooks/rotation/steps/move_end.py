@@ -16,7 +16,6 @@ from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import UndoRestarts, Write
-from hooks.rotation.move.detached import detached_by_move, restore
 from hooks.rotation.move_context import Ending, MovingRotation, stored_ending
 from hooks.rotation.state.annotations import (
     begin_verification,
@@ -127,8 +126,7 @@ def _end_return(rotation: GovernedRotation, cleanup: tuple[Write, ...]) -> Decis
 
 def _undo(rotation: GovernedRotation) -> tuple[Write, ...]:
     restarts = UndoRestarts(rotation.claim.node_name, rotation.now)
-    detached = restore(detached_by_move(rotation.reader, rotation.claim), rotation.claim.node_name)
-    return (rotation.claim_precondition(), *uncordon_old_node(rotation), restarts, *detached)
+    return (rotation.claim_precondition(), *uncordon_old_node(rotation), restarts)
 
 
 def _ending_of(rotation: GovernedRotation) -> Ending:

@@ -50,7 +50,7 @@ from hooks.rotation.state.annotations import (
     reserve_workloads,
 )
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.state.workloads import workloads_to_reserve
+from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.steps.deregistration import advance_deregistration
 from hooks.rotation.steps.placeholder import (
     desired_placeholder,
@@ -202,7 +202,9 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     # Reserve the workloads again, because Pods may have arrived between the start and the cordon.
     reserved = reserve_workloads(
         rotation.lane,
-        workloads_to_reserve(rotation.reader, rotation.pool, rotation.claim, rotation.policy),
+        workloads_on(
+            rotation.reader, rotation.claim.node_name, rotation.policy.unavailable_percent
+        ),
     )
     # Count the Ready Pods again too. The successor is known now, which decides whether this is a canary.
     # The request's copy of the successor may still lack its Node's name and its image, so use the one that

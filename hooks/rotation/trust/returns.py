@@ -22,8 +22,8 @@ from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import ProtectNode, Write
 from hooks.rotation.move.fixes import (
     can_be_avoided,
-    rotation_of,
     superseded,
+    trial_of_return,
     without_fixed_workloads,
 )
 from hooks.rotation.policy.governance import GovernanceKind
@@ -158,7 +158,7 @@ def returns_in_progress(view: View) -> Iterator[Return]:
             successor=move.successor,
             pool="" if record is None else record.pool,
             failures=move.failures,
-            revision=None if record is None or record.new == record.old else record.new,
+            revision=None if record is None or record.old.is_like(record.new) else record.new,
         )
 
 
@@ -188,7 +188,7 @@ def _has_node_like(view: View, entry: Return, failed: Revision) -> bool:
         if claim.drifted or claim.deleting:
             continue
         if claim.pool in {"", entry.pool or view.pool.name}:
-            is_alike = claim.revision == failed
+            is_alike = claim.revision.is_like(failed)
         else:
             # NodePools often share a new image. Trying it in each would take the workload down each time.
             has_same_image = claim.revision.image == failed.image != ""
@@ -202,10 +202,10 @@ def _is_superseded(view: View, obs: Observation, entry: Return) -> bool:
     old = view.claim_named(entry.claim)
     if old is None:
         return False
-    record = rotation_of(entry, old)
+    trial = trial_of_return(entry, old)
     # An old node that was never Drifted cannot show a pin.
     return next_node_differs(
-        obs, record if entry.drifted else replace(record, old=UNKNOWN_REVISION)
+        obs, trial if entry.drifted else replace(trial, old=UNKNOWN_REVISION), entry.at
     )
 
 

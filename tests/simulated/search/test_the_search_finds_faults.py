@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from hooks.rotation.trust.repair import review
 
 from hooks import names
 from hooks.cluster import apply
@@ -40,7 +41,6 @@ from hooks.rotation.state import closed_nodes, evictions
 from hooks.rotation.state.node_marks import NodeChange
 from hooks.rotation.steps import blocked_drain, finish, move, placeholder, way_back
 from hooks.rotation.trust import halt, setbacks
-from hooks.rotation.trust.repair import review
 from hooks.rotation.trust.verify import context as verify
 from hooks.rotation.upkeep import closed_nodes as closing
 from hooks.sync import deciding

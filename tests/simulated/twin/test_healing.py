@@ -11,9 +11,9 @@ from functools import partial
 import pytest
 
 from hooks.rotation.checks.may_write import dead_pods
+from hooks.rotation.healing import review, rules
+from hooks.rotation.healing.rules import Examiner
 from hooks.rotation.state import evictions
-from hooks.rotation.trust.repair import diagnosis, review
-from hooks.rotation.trust.repair.diagnosis import Examiner
 from hooks.rotation.upkeep import closed_nodes as closing
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
 from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
@@ -41,7 +41,7 @@ from tests.support.twin.moving_situations import (
     unready_pods,
 )
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NO_DETACH, minimal
+from tests.support.twin.situations import minimal
 from tests.support.twin.timeline import DO_NOT_DISRUPT, Timeline, is_serving, node_of
 from tests.support.twin.verdict import (
     breaches,
@@ -82,26 +82,6 @@ def test_a_short_app_heals_after_the_pin_no_later_than_with_stock_karpenter(
     assert "will expire before" not in during.text
     assert not ours.is_halted(ours.cluster.end)
     assert breaches(ours, stock) == []
-
-
-@pytest.mark.slow
-def test_dead_pods_that_a_pdb_keeps_get_their_nodes_rotated_and_the_reason_is_shown() -> None:
-    status, draining = Status(), Status()
-    readings = (status.read(PINNED + MINUTE), draining.read(PINNED + 10 * MINUTE))
-    incident = (bad_image(DAWN), image(PINNED), *readings)
-    apps = shops(2, pdb="IfHealthyBudget")
-    run = play(moving_cluster(*apps, *incident, until=PINNED + 2 * HOUR, safety=NO_DETACH))
-    assert unready_pods(run, PINNED + 90 * MINUTE) == []
-    planned = run.messages("RepairPlanned")
-    for attempt in unrequested_starts_outside_windows(run):
-        assert any(
-            attempt.claim in each and "PodDisruptionBudget shop-" in each for each in planned
-        )
-    assert planned
-    assert "is not evicted, because PodDisruptionBudget shop-" in status.text
-    # The apps are only short, but one command saves them the hour that the drain would wait.
-    assert draining.step["command"].startswith("kubectl delete pod -n shop-")
-    assert "DONE assumes that nothing blocks the drain" in draining.text
 
 
 def packed(*arrivals: Arrival, until: timedelta) -> Cluster:
@@ -529,7 +509,7 @@ def test_an_app_that_is_short_but_never_down_lacks_pod_hours() -> None:
 def test_the_verdict_notices_the_eviction_of_a_pod_that_is_not_dead(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    for module in (diagnosis, dead_pods):
+    for module in (rules, dead_pods):
         monkeypatch.setattr(
             module, "is_dead", lambda pod, now, _: not pod.ready and not pod.is_newer(now - MINUTE)
         )
@@ -550,7 +530,8 @@ def test_it_is_noticed_if_healing_touches_the_way_back(monkeypatch: pytest.Monke
         return [claim for claim in claims if getattr(claim, "drifted", False)]
 
     monkeypatch.setattr(Examiner, "_awaits_a_rotation", lambda *_: False)
-    monkeypatch.setattr(evictions, "repairable_claims", all_drifted)
+    monkeypatch.setattr(evictions, "claims_to_heal", all_drifted)
+    monkeypatch.setattr(review, "claims_to_heal", all_drifted)
     with pytest.raises(AssertionError):
         test_clients_that_die_during_their_databases_move_leave_its_way_back_open()
 
@@ -567,6 +548,6 @@ def test_it_is_noticed_if_the_pods_of_a_release_land_on_the_bad_nodes(
 
 @pytest.mark.slow
 def test_it_is_noticed_if_an_eviction_in_vain_is_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Examiner, "_was_in_vain", lambda *_: False)
+    monkeypatch.setattr(Examiner, "_is_left_alone", lambda *_: False)
     with pytest.raises(AssertionError):
         test_a_dead_pod_that_has_nowhere_to_go_is_evicted_once()

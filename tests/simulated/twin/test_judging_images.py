@@ -9,9 +9,9 @@ from functools import partial
 import pytest
 
 from hooks.rotation.checks.may_start import drift_soak
-from hooks.rotation.model.decision import Upkeep
+from hooks.rotation.checks.may_write import guards
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.trust.verify import actions
+from hooks.rotation.trust import failed_nodes
 from noderotation.simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
 from noderotation.simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
 from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
@@ -349,6 +349,7 @@ def test_it_is_noticed_if_the_hashes_of_a_revision_decide_whether_it_has_soaked(
 
 @pytest.mark.slow
 def test_it_is_noticed_if_a_verified_canary_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(actions, "begin_watching", lambda *_: Upkeep())
+    for module in (failed_nodes, guards):
+        monkeypatch.setattr(module, "has_first_node_failed", lambda *_: False)
     with pytest.raises(AssertionError):
         test_nodes_that_die_soon_after_the_canary_cost_one_node(timedelta(minutes=11))

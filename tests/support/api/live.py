@@ -161,11 +161,16 @@ class _Logged(Connection):
             return self.server.patch(path, ops, ask=ask)
 
     @override
-    def delete(self, path: str, *, uid: str, resource_version: str | None = None) -> None:
+    def delete(
+        self, path: str, *, uid: str, resource_version: str | None = None, dry_run: bool = False
+    ) -> None:
         target = target_of(path)
         logged = {"delete": f"{target.shown}/{target.name}", "uid": uid}
         if resource_version is not None:
             logged["resourceVersion"] = resource_version
+        if dry_run:
+            self._log_dry_run(f"delete {target.shown}", target.name)
+            return
         with self.live.writing(f"delete {target.shown}", target.name, logged):
             self.server.delete(path, uid=uid, resource_version=resource_version)
 

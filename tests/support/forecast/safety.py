@@ -3,7 +3,8 @@
 from datetime import timedelta
 from typing import Any
 
-from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
+from hooks.rotation.model.trial import Halt, Trial
+from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 from hooks.rotation.state.records import to_annotation
 from tests.support.forecast.dumps import (
     KEPT,
@@ -67,10 +68,12 @@ HAZARDS = {
     "PodProtected": [pod("web", "a", KEPT)],
     "WorkloadDegraded": [pod("web", "a"), unready(pod("web", "elsewhere"))],
 }
-FAILURE = FailedRotations(
+FAILURE = Halt(
     1,
     NOW - MINUTE,
-    VerificationRecord("z", NOW - 30 * MINUTE, (WEB,), GOOD, BAD),
+    Trial(NOW - 30 * MINUTE, GOOD, BAD),
+    workloads=(WEB,),
+    claim="z",
     deadline=NOW + 44 * 60 * MINUTE,
 )
 HALTED = pool(marks=ours(verification_failed=to_annotation(FAILURE)))

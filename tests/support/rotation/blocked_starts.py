@@ -13,7 +13,8 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import FailedRotations, VerificationRecord, Workload
+from hooks.rotation.model.trial import Halt, Trial
+from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.selectors import Selector
 from tests.support.objects.lanes import with_lane
 from tests.support.rotation.observations import SUSPENDED
@@ -58,7 +59,7 @@ SHUT: list[tuple[Reason, Change]] = [
     (Reason.SUSPENDED, lambda obs: replace(obs, settings=SUSPENDED)),
     (Reason.SUSPENDED, _policy(suspend=True)),
     (Reason.MALFORMED_STATE, _pool(invalid_records=((names.VERIFICATION_FAILED, "{"),))),
-    (Reason.HALTED, _pool(failures=FailedRotations(1, NOW, MOVE))),
+    (Reason.HALTED, _pool(halt=Halt(1, NOW, Trial(NOW)))),
     (Reason.FROZEN, _pool(freeze=NOW + HOUR)),
     (Reason.ON_HOLD, _pool(hold=Hold("alerts", NOW, NOW, "up{}"))),
     (Reason.OUTSIDE_WINDOW, _policy(windows=(MORNING,))),

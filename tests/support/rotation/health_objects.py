@@ -95,6 +95,8 @@ class _Reader:
             raise self.denial
         return self.denial
 
+    deletion_denial = eviction_denial
+
     def daemon_sets(self) -> tuple[Pod, ...]:
         return ()
 

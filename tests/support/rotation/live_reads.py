@@ -134,6 +134,9 @@ class Live:
     def eviction_denial(self, _pod: Pod) -> str:
         raise NotImplementedError
 
+    def deletion_denial(self, _pod: Pod) -> str:
+        raise NotImplementedError
+
     def detach_denial(self, _pod: Pod) -> str:
         raise NotImplementedError
 

@@ -10,9 +10,10 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Budget, Controller, Crash, Pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
-from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
+from hooks.rotation.model.records import Revision, Workload
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.model.urgent import Eviction, Repairs
+from hooks.rotation.model.healing import Eviction, Healing
 from tests.support.rotation.health_objects import MINUTE, NOW, app, claim, pod, reader_of
 from tests.support.rotation.observations import observed
 
@@ -25,7 +26,7 @@ SECOND = replace(NEW, name="second", uid="second", node_name="second")
 OLD = claim("old", revision=GOOD, drifted=True, drifted_at=NOW - 50 * HOUR)
 CURRENT = claim("current", revision=GOOD)
 DB, WEB = (Workload("shop", "StatefulSet", name) for name in ("db", "web"))
-HALT = FailedRotations(1, NOW, VerificationRecord("gone", NEW.created, (DB,), GOOD, BAD, "new"))
+HALT = Halt(1, NOW, Trial(NEW.created, GOOD, BAD, ("new",)), workloads=(DB,), claim="gone")
 
 NIGHTS = Window("UTC", frozenset(range(7)), 60, 300)
 NOW_OPEN = Window("UTC", frozenset(range(7)), 19 * 60, 23 * 60)
@@ -57,7 +58,7 @@ def healthy(name: str, node: str = "current", ago: timedelta = 10 * HOUR) -> Pod
 
 
 def evicted(*evictions: Eviction, pool: Pool = POOL) -> Pool:
-    return replace(pool, repair=Repairs(PINNED, PINNED, frozenset(), frozenset(), evictions))
+    return replace(pool, repair=Healing(evictions))
 
 
 def view_of(

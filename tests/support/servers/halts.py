@@ -5,21 +5,15 @@ from datetime import UTC, datetime
 from hooks.rotation.model.decision import Trouble, Urgency
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.present import Action, Condition, NextStep, Present, WorkloadState
-from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
+from hooks.rotation.model.records import Revision, Workload
+from hooks.rotation.model.trial import Halt, Trial
 
-HALT = FailedRotations(
+HALT = Halt(
     count=1,
     at=datetime(2026, 11, 29, 19, 30, tzinfo=UTC),
-    move=VerificationRecord(
-        claim="api-x7k2p",
-        started=datetime(2026, 11, 29, 19, tzinfo=UTC),
-        workloads=(
-            Workload("shop", "Deployment", "web", 2),
-            Workload("shop", "StatefulSet", "db", 3),
-        ),
-        old=Revision("ami-good"),
-        new=Revision("ami-bad"),
-    ),
+    trial=Trial(datetime(2026, 11, 29, 19, tzinfo=UTC), Revision("ami-good"), Revision("ami-bad")),
+    workloads=(Workload("shop", "Deployment", "web", 2), Workload("shop", "StatefulSet", "db", 3)),
+    claim="api-x7k2p",
     deadline=datetime(2026, 12, 2, 3, tzinfo=UTC),
 )
 RETURN = Return(
@@ -32,7 +26,7 @@ RETURN = Return(
 TROUBLE = Trouble(RETURN.node, Workload("shop", "Deployment", "web"), Urgency.NONE, RETURN.at)
 PRESENT = Present(
     HALT.at,
-    (WorkloadState(HALT.move.workloads[1], Condition.DOWN),),
+    (WorkloadState(HALT.workloads[1], Condition.DOWN),),
     ("Rotations are halted.",),
     NextStep(Action.PIN_IMAGE, "Pin the image."),
 )

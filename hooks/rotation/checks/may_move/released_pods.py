@@ -30,7 +30,7 @@ def released_pods(reader: Reader, safety: Safety, claim: Claim, now: datetime) -
 
 
 def released_dead_pods(reader: Reader, claim: Claim, now: datetime) -> list[Pod]:
-    """Return the unready Pods that a repair or an urgent rotation must evict, because no drain would.
+    """Return the unready Pods that an urgent rotation must evict, because no drain would.
 
     Any other rotation leaves unready Pods to Karpenter, so their ``do-not-disrupt`` still blocks it.
     """

@@ -26,9 +26,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import VerificationRecord
-from hooks.rotation.move.terms import slow_anywhere
 from hooks.rotation.state.sharing import ready_before_other_drains
-from hooks.rotation.state.workloads import workload_key
 
 
 def plan_verification(
@@ -66,7 +64,6 @@ def plan_verification(
     started = claim.started_at if successor is not None else None
     pods = ready_pods_to_move(reader.pods_on(claim.node_name))
     timeout = policy.safety.recovery_timeout
-    slow = slow_anywhere(reader) if policy.move_first else ()
     record = VerificationRecord(
         claim=claim.name,
         started=(started if isinstance(started, datetime) else obs.now).replace(microsecond=0),
@@ -75,16 +72,13 @@ def plan_verification(
         new=None if successor is None else revision,
         successor="" if successor is None else successor.node_name,
         pool="" if successor is None or successor.pool == obs.pool.name else successor.pool,
-        template=obs.pool.template_hash,
         surge=mode is Mode.SURGE,
         canary=canary,
         proven=None if canary == unproven else not unproven,
         outdated=claim.drifted and revision in {None, claim.revision},
         startups=slow_startups(pods),
-        drifted=successor is not None and successor.drifted,
         versions=version_hashes(pods),
         unsteady=_hashes(pod for pod in pods if is_unsteady(pod, obs.now, timeout)),
-        slow_anywhere=_hashes(pod for pod in pods if slow and workload_key(pod) in slow),
     )
     if departures and obs.lane.to_verify is not None:
         return with_departed_workloads(record, obs.lane.to_verify, departures)

@@ -56,7 +56,7 @@ def pool_obstacle(situation: Situation) -> str:
     pool = situation.pool
     if pool.deleting:
         return "the NodePool is being deleted"
-    # The lane of a repair passes the check of the halt, which still applies to all other nodes.
+    # The lane of `rotate --now` passes the check of the halt, which still applies to all other nodes.
     if halt_of(pool, situation.policy) is not None:
         return f"no rotation can start in the NodePool ({Reason.HALTED})"
     blocker = start.pool_blocker(situation, _STOPPING_CHECKS)

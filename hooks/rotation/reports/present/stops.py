@@ -11,12 +11,12 @@ from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.present import Action, NextStep
-from hooks.rotation.model.records import FailedRotations
+from hooks.rotation.model.trial import Halt
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.reports.present.workloads import moves_in_progress
-from hooks.rotation.state.halt import name_workloads
+from hooks.rotation.state.halt import reason_of
 
 _SETTINGS: Final = {
     "suspend": "set spec.suspend to false in the RotationPolicy",
@@ -95,16 +95,10 @@ def _hold(pool: str, hold: Hold) -> Obstacle:
     return Obstacle(hold.message, NextStep(Action.UNBLOCK, text), override)
 
 
-def describe_failures(view: View, halt: FailedRotations | None) -> Iterator[str]:
+def describe_failures(view: View, halt: Halt | None) -> Iterator[str]:
     """Yield sentences about the NodePool's halt, and about the moves that went back."""
     if halt is not None:
-        where = "after a rotation" if halt.move.claim else "on nodes that Karpenter has launched"
-        what = f"{name_workloads(halt.move.workloads)} failed {where}"
-        if halt.has_unjoined_nodes:
-            what = "new nodes have not joined the cluster, so Pods that need one stay Pending"
-        elif halt.node_failed:
-            what = "a new node turned NotReady"
-        halted = f"Rotations are halted, because {what} ({format_time(halt.at)})."
+        halted = f"Rotations are halted, because {reason_of(halt)} ({format_time(halt.at)})."
         if halt.deadline is not None:
             halted += f" The next node still expires on {format_time(halt.deadline)}."
         yield halted

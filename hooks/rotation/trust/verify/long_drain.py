@@ -9,8 +9,7 @@ from dataclasses import replace
 from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import belongs_to
-from hooks.rotation.health.evidence import lags_during_drain
-from hooks.rotation.health.recovery import is_stuck, time_to_recover
+from hooks.rotation.health.recovery import is_stuck, lags_during_drain, time_to_recover
 from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError
@@ -34,10 +33,7 @@ def review_long_drain(view: View, safety: Safety, lane: Lane) -> Review:
     if claim is None or claim.deleting_since is None:
         return Review()
     if has_released_workloads and not record.canary:
-        is_watched = any(each.claim == record.claim for each in view.pool.watch.rotations)
-        # All workloads have recovered, and the watch must not wait until the instance has stopped.
-        recovered = replace(record, completed=claim.drained_at or claim.deleting_since)
-        return Review() if lane.reserved or is_watched else Review(judged=(recovered,))
+        return Review()
     if view.now - claim.deleting_since < safety.recovery_timeout:
         return Review()
     # The evicted Pods are judged as if the rotation had ended when its drain began.
@@ -62,7 +58,7 @@ def _stuck_workloads(
         # A controller may wait for its old Pod to stop before it creates the new one.
         if any(belongs_to(pod, workload) for pod in leaving):
             continue
-        if not lags_during_drain(reader, view.obs, safety, record, workload):
+        if not lags_during_drain(reader, record, workload):
             continue
         if has_pod_with_time_left(view, safety, record, workload):
             continue

@@ -8,16 +8,11 @@ from hooks.rotation.model.records import Broken, VerificationRecord
 
 @dataclass(frozen=True, slots=True)
 class Setback:
-    """A rotation after which workloads have not recovered, or whose successor has turned NotReady."""
+    """A rotation after which workloads have not recovered."""
 
     record: VerificationRecord
     """The rotation. Its ``workloads`` are the affected ones."""
-    blames_nodes: bool
-    """Whether this rotation alone is evidence against the new nodes."""
-    broken: tuple[Broken, ...] = ()
-    """The workloads that have not recovered. It is empty if the successor has turned NotReady."""
-    on_new_nodes: bool = True
-    """Whether a Pod fails on a new node, proven or not, or has no node at all."""
+    broken: tuple[Broken, ...]
 
 
 @dataclass(frozen=True, slots=True)

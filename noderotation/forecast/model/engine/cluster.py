@@ -16,6 +16,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import CachingReader
+from hooks.rotation.model.trial import Trial
 from noderotation.forecast.model.engine.attempts import TICK
 from noderotation.forecast.model.engine.event_queue import EventQueue
 from noderotation.forecast.model.engine.fleet import Fleet
@@ -35,10 +36,12 @@ def _freed(lane: Lane) -> Lane:
 
 
 def _watching_other_pools(pool: Pool) -> Pool:
-    """Return the NodePool with the records by which the drift soak finds successors after their rotations."""
+    """Return the NodePool with the record by which the drift soak finds successors after their rotations."""
     records = (each for lane in pool.lanes for each in (lane.to_verify, lane.verifying))
-    elsewhere = tuple(each for each in records if each is not None and each.pool)
-    return replace(pool, watch=replace(pool.watch, rotations=pool.watch.rotations + elsewhere))
+    for each in (each for each in records if each is not None and each.pool):
+        trial = pool.trial or Trial(each.started, each.old, each.new)
+        return replace(pool, trial=replace(trial, pool=each.pool))
+    return pool
 
 
 class SimulatedPool:
@@ -69,11 +72,6 @@ class SimulatedPool:
         for node, number in self.in_progress.items():
             if number and not self.lanes[number].delete_decided and self._evicts(node):
                 self.lanes[number] = replace(self.lanes[number], delete_decided=True)
-        repairs = self._pool.repairs
-        if repairs is not None and not repairs.broken <= self.claims.keys():
-            left = repairs.broken.intersection(self.claims)
-            repairs = replace(repairs, claims=repairs.claims & left, broken=left)
-            self._pool = replace(self._pool, repair=repairs)
         pool = self._pool
         lanes = tuple(self.lanes.values())
         if (lanes, self.awaited, self.last_failure_at) != (

@@ -126,8 +126,6 @@ class Rotations:
         model = self._model
         model.events.count_towards_limit()
         model.queue.leave(node)
-        if node.claim.name in model.pool.broken_nodes:
-            attempt = replace(attempt, repair=True)
         node.attempts.append(model.closing.record(node, attempt) if model.closing else attempt)
         model.state.begin_rotation(node, lane)
         if model.ahead is not None:
@@ -217,12 +215,7 @@ class Rotations:
         """Return when a sync can first change anything after an attempt has ended. Fewer syncs save time."""
         model = self._model
         now = self._model.now
-        if (
-            rotation is None
-            or rotation.start <= model.obs.now
-            or rotation.repair
-            or rotation.waits_from
-        ):
+        if rotation is None or rotation.start <= model.obs.now or rotation.waits_from:
             return now
         if model.policy.exclusions or len(model.state.lanes) > 1:
             return now

@@ -17,8 +17,8 @@ from hooks.rotation.checks.may_start.start import (
     candidate_blocker,
     claim_blocker,
 )
-from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.health.recovery import count_before_drain
+from hooks.rotation.health.trial import FailingPod
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool

@@ -251,8 +251,6 @@ class Attempt:
     """When the new node is Ready, if a pre-pull, a deregistration or a move then delays the delete."""
     waits_from: datetime | None = None
     """From when only blocked Pods remain, so that the drain no longer counts against ``parallelism``."""
-    repair: bool = False
-    """Whether the rotation replaces a node whose image or template has broken its Pods."""
     move: PlannedMove | None = None
 
     @property

@@ -13,9 +13,9 @@ from typing import Final
 
 from hooks.rotation.checks.may_move.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.checks.may_start.drift_soak import SoakStarts, read_soak_starts
-from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.health.recovery import has_recovered
 from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.health.trial import FailingPod
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
@@ -102,11 +102,12 @@ def _pool_of_last_successor(pool: Pool, policy: Policy) -> str:
     """Return the other NodePool that Karpenter has last chosen and is assumed to choose again, or ""."""
     if policy.successor_pools is None:
         return ""
-    records = list(pool.watch.rotations)
+    records: list[VerificationRecord] = []
     for lane in pool.lanes:
         records += (each for each in (lane.to_verify, lane.verifying) if each and each.successor)
     last = max(records, key=lambda record: record.started, default=None)
-    return "" if last is None else last.pool
+    known = last or pool.trial
+    return "" if known is None else known.pool
 
 
 def pending_verifications(

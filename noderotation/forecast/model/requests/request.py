@@ -152,8 +152,7 @@ def build_request(selectors: Selectors, fleet: Fleet, now: datetime) -> Request:
 
 def requested_claims(fleet: Fleet, pool: Pool) -> list[Claim]:
     """Return the NodePool's NodeClaims to which a ``due`` or ``due-before`` annotation applies."""
-    without_repairs = replace(pool, failures=None, repair=None)
-    return [claim for claim in fleet.claims_of(pool.name) if is_requested(without_repairs, claim)]
+    return [claim for claim in fleet.claims_of(pool.name) if is_requested(pool, claim)]
 
 
 def describe_images(claims: Iterable[Claim]) -> str:

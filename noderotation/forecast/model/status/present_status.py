@@ -5,14 +5,12 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Final
 
-from hooks.rotation.checks.may_start.start import CANDIDATE_CHECKS, candidate_blocker
 from hooks.rotation.context import View
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.present import Action, Condition, NextStep, Present
-from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.policy.due import mode_for
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.failed_workloads import EXPIRY_NOTICE
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.stops import Obstacle
@@ -53,11 +51,6 @@ def present_status_of(
     is_being_repaired = step.action is Action.WAIT and bool(step.command)
     if obstacles and not step.needs_a_person and not is_being_repaired:
         step = obstacles[0].step
-    # Neither waiting nor `rotate --now` replaces a faulty node that a start check refuses.
-    blocked = _blocked_repair(view, status)
-    if blocked is not None and step.action in {Action.WAIT, Action.REPLACE_NODES}:
-        obstacles.insert(0, blocked)
-        step = blocked.step
     stops = (*present.stops, *(each.description for each in obstacles))
     return replace(present, stops=stops, step=step)
 
@@ -80,23 +73,6 @@ def _present_in(fleet: Fleet, view: View) -> Present:
     if not any(fleet.pods.values()):
         return present_of(view, workloads, most=0)
     return present
-
-
-def _blocked_repair(view: View, status: PoolStatusReport) -> Obstacle | None:
-    claim = view.claim_named(min(view.pool.broken_nodes, default=None))
-    if claim is None or view.governed is None or status.rotations:
-        return None
-    mode = mode_for(view.governed.policy, claim, view.now)
-    blocker = candidate_blocker(view.governed.candidate(view.reader, claim, mode), CANDIDATE_CHECKS)
-    if blocker is not None and blocker.skip is SkipReason.OPTED_OUT:
-        blocker = replace(blocker, reason=Reason.OPTED_OUT)
-    if blocker is None or not blocker.reason.traits.advice:
-        return None
-    cause = causes.cause_of_blocker(blocker)
-    why = causes.describe_cause(cause)
-    return Obstacle(
-        f"The faulty NodeClaim {claim.name} cannot be replaced. {why}", _remedy(claim, cause)
-    )
 
 
 def _stuck_drains(status: PoolStatusReport, now: datetime) -> Iterator[Obstacle]:

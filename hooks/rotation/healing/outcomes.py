@@ -8,20 +8,17 @@ from typing import Final
 
 from hooks.rotation.checks.may_start.closing import can_spare_node, stranded_follower
 from hooks.rotation.context import Governed, View
+from hooks.rotation.healing.rules import Examiner
 from hooks.rotation.health.sampling import share_of
-from hooks.rotation.health.verdict import MAX_STARTUP
+from hooks.rotation.model.healing import TIME_TO_JUDGE, Eviction
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import Reader, ReadError
-from hooks.rotation.model.urgent import Eviction
 from hooks.rotation.model.verdicts import Verdict
 from hooks.rotation.state.evictions import is_evicting
-from hooks.rotation.trust.repair.diagnosis import Examiner
 
 _MAX_JUDGED: Final = 10
 """How many evictions one sync judges."""
-TIME_TO_JUDGE: Final = MAX_STARTUP + timedelta(hours=1)
-"""After this time, even a slow replacement has shown whether it works, and its workload is no longer read."""
 _MAX_OF_EACH_KIND: Final = 100
 """How many Nodes and how many workloads the record keeps, so that the annotation stays small."""
 
@@ -47,7 +44,7 @@ def _outcome(
     """Return the eviction as it should be stored, or None if nothing needs to be remembered."""
     claim = view.claim_named(eviction.claim)
     origin = None if claim is None else claim.node_name
-    if view.now - eviction.at < TIME_TO_JUDGE:
+    if eviction.is_undecided(view.now):
         siblings = examiner.siblings_of(eviction.workload)
         replacements = [each for each in siblings if each.pod.is_newer(eviction.at)]
         # The Pod has recovered in time, or its eviction was refused.

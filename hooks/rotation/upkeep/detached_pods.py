@@ -1,0 +1,104 @@
+"""Gives back each detached Pod that nothing needs any more. No step restores a Pod itself.
+
+A Pod stays detached only while a stored record needs it: a move of its workload is in progress, or healing
+awaits its replacement. So no way of ending a move needs its own cleanup.
+
+The Pods are listed only while a move ends badly or healing is under way. The NodePool's ``has-detached-pods``
+annotation outlasts those records until the last Pod is back.
+"""
+
+from dataclasses import replace
+from typing import Final
+
+from hooks import names
+from hooks.rotation.context import View
+from hooks.rotation.health.controllers import belongs_to, read_health, workload_of
+from hooks.rotation.health.verdict import judge
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, ReadError
+from hooks.rotation.model.selectors import Requirement, Selector
+from hooks.rotation.model.writes import RestorePod
+from hooks.rotation.move.detached import is_superseded
+
+_DETACHED: Final = Selector(match_expressions=(Requirement(names.DETACHED, "Exists"),))
+
+
+def with_detached_pods(view: View, decision: Decision) -> Decision:
+    """Return the decision with the writes that give detached Pods back to their ReplicaSets."""
+    spare = {pod.key: pod for pod in decision.spare_pods}
+    # The last lane of a sync looks after the whole NodePool.
+    if view.obs.last_turn:
+        must_look = _is_healing(view) or any(_ends_badly(view, c) for c in view.obs.claims)
+        if must_look or view.pool.has_detached_pods:
+            try:
+                spare |= {pod.key: pod for pod in _left_behind(view)}
+                must_look = must_look or bool(spare)
+            except ReadError:
+                must_look = True
+        if must_look != view.pool.has_detached_pods:
+            mark = {names.HAS_DETACHED_PODS: names.TRUE if must_look else None}
+            decision = replace(decision, annotations={**decision.annotations, **mark})
+    restores = (RestorePod(p.namespace, p.name, _is_replaced(view, p)) for p in spare.values())
+    return replace(decision, writes=(*decision.writes, *restores))
+
+
+def _is_healing(view: View) -> bool:
+    undecided = (each for each in view.pool.evictions if each.is_undecided(view.now))
+    return any(each.workload.kind == names.DEPLOYMENT_KIND for each in undecided)
+
+
+def _ends_badly(view: View, claim: Claim) -> bool:
+    """Return whether the node's move will not end with a drain, which would take its detached Pods along."""
+    if not claim.is_moving:
+        return False
+    move = _running_move(view.pool.lane_of(claim.name), claim)
+    return move is None or not move.is_advancing
+
+
+def _running_move(lane: Lane, claim: Claim | None) -> MoveState | None:
+    if claim is None or claim.deleting or lane.anchor != claim.name or not lane.delete_decided:
+        return None
+    return claim.move if isinstance(claim.move, MoveState) and not claim.move.ended else None
+
+
+def _left_behind(view: View) -> list[Pod]:
+    listed = view.reader.active_pods(None, _DETACHED, WHOLE_LIST_LIMIT)
+    return [
+        pod for pod in listed if pod.detached and not pod.deleting and not _is_needed(view, pod)
+    ]
+
+
+def _is_needed(view: View, pod: Pod) -> bool:
+    """Return whether a record needs the Pod. They are read again, because the request can be stale."""
+    reader = view.reader
+    if is_superseded(reader, pod):
+        return False
+    # The drain evicts the Pod. Given back, it would cost its replacement its place.
+    if any(claim.deleting and claim.node_name == pod.node_name for claim in view.obs.claims):
+        return True
+    is_awaited = False
+    for pool in reader.pools():
+        for lane in pool.active_lanes:
+            move = (
+                _running_move(lane, reader.claim(lane.anchor or "")) if lane.moves_first else None
+            )
+            if move is not None and any(belongs_to(pod, each.workload) for each in move.workloads):
+                return True
+        undecided = (each for each in pool.evictions if each.is_undecided(view.now))
+        is_awaited = is_awaited or any(belongs_to(pod, each.workload) for each in undecided)
+    # Healing needs a dead Pod until it has recovered, or its workload is complete without it.
+    is_dead = not judge(pod, view.now, view.terms).is_healthy
+    return is_awaited and is_dead and not _is_replaced(view, pod)
+
+
+def _is_replaced(view: View, pod: Pod) -> bool:
+    """Return whether the Pod fails, and its workload has all its Ready Pods without it."""
+    workload = workload_of(pod)
+    if workload is None or judge(pod, view.now, view.terms).is_healthy:
+        return False
+    health = read_health(view.reader, workload)
+    return health.ready - sum(p.ready for p in health.pods if p.detached) >= health.size
