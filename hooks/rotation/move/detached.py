@@ -4,7 +4,7 @@ A move detaches one Pod of a Deployment, and keeps it until the move is complete
 the PodDisruptionBudget release the Deployment's other Pods on the node, one after the other.
 """
 
-from hooks.rotation.checks.may_move.detach import inflates_autoscaler
+from hooks import names
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.move.overlap import is_kept_by_pdb
@@ -17,7 +17,15 @@ def pods_to_evict_early(reader: Reader, workload: Progress) -> list[Pod]:
         return list(workload.detached)
     if workload.missing:
         return []
-    return [pod for pod in workload.detached if inflates_autoscaler(reader, pod)]
+    return [pod for pod in workload.detached if _inflates_autoscaler(reader, workload)]
+
+
+def _inflates_autoscaler(reader: Reader, workload: Progress) -> bool:
+    """Return whether an autoscaler would count the extra Pod, and then keep one more replica for good."""
+    deployment = workload.record.workload
+    target = (names.DEPLOYMENT_KIND, deployment.name)
+    autoscalers = reader.autoscalers(deployment.namespace)
+    return any(e.on_memory and (e.target_kind, e.target_name) == target for e in autoscalers)
 
 
 def spare_pods(reader: Reader, workload: Progress, old_node: str) -> list[Pod]:
