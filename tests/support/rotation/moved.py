@@ -1,4 +1,4 @@
-"""Builds watched rotations, and the Pods that they have moved."""
+"""Builds a rotation, the trial of its successor, and the Pods that it has moved."""
 
 from dataclasses import replace
 from typing import Any
@@ -6,7 +6,8 @@ from typing import Any
 from hooks.rotation.health.versions import version_hashes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Crash, Pod
-from hooks.rotation.model.records import Revision, VerificationRecord, Watch
+from hooks.rotation.model.records import Revision, VerificationRecord
+from hooks.rotation.model.trial import Trial
 from tests.support.rotation.health_objects import MINUTE, NOW, pod
 
 GOOD, NEW = Revision("ami-good"), Revision("ami-new")
@@ -16,7 +17,7 @@ NO_REGISTRY = "ErrImagePull: failed to do request: dial tcp: i/o timeout"
 
 
 def moved(name: str, node: str = "new", version: str = "1", **changes: Any) -> Pod:
-    """Return a Pod of a StatefulSet that was created when the watched rotation started."""
+    """Return a Pod of a StatefulSet that was created when the rotation started."""
     labels = {"app": name.rpartition("-")[0], "controller-revision-hash": version}
     defaults: dict[str, Any] = {
         "created": STARTED,
@@ -41,15 +42,22 @@ def crashed(
     return moved(name, node, last_crash=crash, restarts=restarts, ready_since=again, **changes)
 
 
+VERSIONS = version_hashes((moved("db-0"), moved("web-0")))
+
+
 def rotation(node: str = "new", **changes: Any) -> VerificationRecord:
-    """Return a watched rotation that moved version 1 of db and web from the good image to the new one."""
-    versions = version_hashes((moved("db-0"), moved("web-0")))
-    move = VerificationRecord(
+    """Return a rotation that has moved version 1 of db and web from the good image to the new one."""
+    record = VerificationRecord(
         f"before-{node}", STARTED, old=GOOD, new=NEW, successor=node, completed=STARTED
     )
-    return replace(replace(move, versions=versions, hosts=(node,)), **changes)
+    return replace(replace(record, versions=VERSIONS), **changes)
 
 
-def watching(*rotations: VerificationRecord, **changes: Any) -> Pool:
-    """Return a NodePool that watches the rotations, or else the usual one."""
-    return Pool("api", "uid", watch=Watch(rotations or (rotation(),)), **changes)
+def trial(*nodes: str, **changes: Any) -> Trial:
+    """Return a trial of the new image on the named Nodes, or else on ``new``. It knows db and web."""
+    return replace(Trial(STARTED, GOOD, NEW, nodes or ("new",), VERSIONS), **changes)
+
+
+def on_trial(record: Trial | None = None, **changes: Any) -> Pool:
+    """Return a NodePool that has stored the trial, or else the usual one."""
+    return Pool("api", "uid", trial=record or trial(), **changes)
