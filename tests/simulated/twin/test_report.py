@@ -119,6 +119,26 @@ def test_the_minimal_policy_has_targets_in_each_group(cluster: Result, missed: l
     assert [text.split(": ")[1] for text in missed_targets([cluster])] == missed
 
 
+def with_bad_image(missing: float, with_good_image: float = 0) -> Result:
+    cluster = compared(Group.BAD_IMAGE, missing=missing)
+    return replace(cluster, missing_with_good_image=with_good_image)
+
+
+def test_bad_images_may_cost_a_tenth_of_what_they_cost_with_stock_karpenter() -> None:
+    assert not list(missed_targets([with_bad_image(5.5, with_good_image=5)]))
+    assert list(missed_targets([with_bad_image(5.6, with_good_image=5)])) == [
+        "bad-image: Pod-hours lost to the images: 0.6 is over a tenth of stock Karpenter's 5.0"
+    ]
+
+
+def test_one_cluster_in_twenty_may_be_worse_off_after_a_bad_image() -> None:
+    clusters = [with_bad_image(12), *[with_bad_image(0)] * 19]
+    assert not list(missed_targets(clusters))
+    assert list(missed_targets(clusters[:-1])) == [
+        "bad-image: Clusters that lack over a tenth more Pod-hours: [7], of 19"
+    ]
+
+
 def test_a_missed_target_fails_the_run(tmp_path: Path) -> None:
     saved = tmp_path / "saved.jsonl"
     saved.write_text(compared(Group.ORDINARY, missing=12).to_line())

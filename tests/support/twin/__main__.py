@@ -16,9 +16,9 @@ import structlog
 from noderotation.simulator.cluster.objects import name_of
 from tests.support.checkout import ROOT
 from tests.support.twin.clusters import Group, Setup
-from tests.support.twin.drawing import draw_cluster, group_of
+from tests.support.twin.drawing import draw_cluster, group_of, with_good_image
 from tests.support.twin.measures import ROTATED, explained_outages
-from tests.support.twin.playing import play_all
+from tests.support.twin.playing import play, play_all
 from tests.support.twin.report import report
 from tests.support.twin.results import Result, read_results, result_of, sums
 from tests.support.twin.targets import missed_targets
@@ -35,7 +35,8 @@ def _judge(seed: int, *, exact: bool, story: bool) -> Result | str:
         if story:
             stories = (f"{setup.value}:\n{_story(run)}" for setup, run in runs.items())
             click.echo("\n".join((str(cluster), *stories)))
-        return result_of(runs)
+        good = with_good_image(cluster)
+        return result_of(runs, good and play(good, exact=exact))
     except Exception:  # noqa: BLE001
         return f"seed {seed} has no result: {traceback.format_exc()}"
 

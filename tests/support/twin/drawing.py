@@ -111,6 +111,18 @@ def draw_cluster(seed: int) -> Cluster:
     return cluster
 
 
+def with_good_image(cluster: Cluster) -> Cluster | None:
+    """Return the same cluster with a good image instead of its bad one, or None if it gets no bad one."""
+    situations = {each.situation for each in BAD_IMAGES}
+    arrivals = [
+        each._replace(situation=moving.good_image)
+        if isinstance(each.situation, partial) and each.situation.func in situations
+        else each
+        for each in cluster.arrivals
+    ]
+    return None if arrivals == list(cluster.arrivals) else replace(cluster, arrivals=arrivals)
+
+
 def _draw_moving_cluster(lot: _Lot, seed: int) -> Cluster:
     group = group_of(seed)
     lists_budgets = group is Group.LISTED_BUDGETS

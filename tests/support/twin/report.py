@@ -26,7 +26,7 @@ from tests.support.twin.measures import (
     REPLACED,
     RETURNS,
 )
-from tests.support.twin.results import Result, by_group, sums
+from tests.support.twin.results import Result, by_group, costs_of_bad_images, sums
 from tests.support.twin.standstill import (
     ALERT_HOURS,
     ALL_PATCHED,
@@ -176,17 +176,19 @@ def headlines(results: Sequence[Result]) -> Iterator[str]:
         yield f"The page for a bad image is missing, or over an hour late, in {where}"
     yield f"A workload is worse off than with {Setup.ALONE.value} in {clusters(is_worse_off)}"
     if measured := [each for each in results if each.has(MISSING)]:
-        where = clusters(_misses_more_pods, measured)
+        where = clusters(lambda each: each.misses_more_pods, measured)
         yield f"{MISSING} are over a tenth higher than with {Setup.ALONE.value} in {where}"
+    own_cost, their_cost = costs_of_bad_images(results)
+    if their_cost:
+        yield (
+            f"{MISSING} beyond those with a good image: {own_cost:.1f}, and {their_cost:.1f} with"
+            f" {Setup.ALONE.value}"
+        )
     yield f"A command is needed in {clusters(needs_a_command)}"
     if following := [each for each in results if each.follows_status]:
         yield "Where the administrator does only what a page or status says:"
         yield f"  A workload is worse off in {clusters(is_worse_off, following)}"
         yield f"  A command is needed in {clusters(needs_a_command, following)}"
-
-
-def _misses_more_pods(result: Result) -> bool:
-    return result.value(_OURS, MISSING) > 1.1 * result.value(Setup.ALONE, MISSING)
 
 
 def medians_table(results: Sequence[Result]) -> Iterator[str]:

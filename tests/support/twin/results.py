@@ -9,7 +9,14 @@ from pathlib import Path
 from noderotation.simulator.cluster.scheduling.resources import amounts_of
 from tests.support.twin.clusters import Group, Setup
 from tests.support.twin.finishing_rules import hours_to_patch_movable_nodes, unfinished_business
-from tests.support.twin.measures import Outage, harm_by_workload, long_outages, measure
+from tests.support.twin.measures import (
+    MISSING,
+    Outage,
+    harm_by_workload,
+    long_outages,
+    measure,
+    missing_pod_hours,
+)
 from tests.support.twin.move_rules import limit_of
 from tests.support.twin.standstill import has_missed_a_page, measure_standstill
 from tests.support.twin.timeline import Timeline, is_work, node_of
@@ -48,6 +55,8 @@ class Result:
     """The longest time for which noderotation left a node that could be moved on an outdated image."""
     missed_page: bool | None = None
     """Whether noderotation paged too late for a bad image, or never. It is None without such an image."""
+    missing_with_good_image: float | None = None
+    """The Pod-hours that the same cluster lacks with noderotation if its bad image is a good one."""
 
     def has(self, name: str) -> bool:
         return all(name in each for each in self.measures.values())
@@ -55,11 +64,16 @@ class Result:
     def value(self, setup: Setup, name: str) -> float:
         return self.measures[setup.value][name]
 
+    @property
+    def misses_more_pods(self) -> bool:
+        """Whether the cluster lacks over a tenth more Pod-hours than with stock Karpenter."""
+        return self.value(Setup.NODEROTATION, MISSING) > 1.1 * self.value(Setup.ALONE, MISSING)
+
     def to_line(self) -> str:
         return json.dumps(asdict(self)) + "\n"
 
 
-def result_of(runs: Mapping[Setup, Timeline]) -> Result:
+def result_of(runs: Mapping[Setup, Timeline], with_good_image: Timeline | None = None) -> Result:
     ours = runs[Setup.NODEROTATION]
     alone = runs[Setup.ALONE]
     cluster = alone.cluster
@@ -89,6 +103,8 @@ def result_of(runs: Mapping[Setup, Timeline]) -> Result:
         stopped_by_day=len(healthy_pods_stopped_by_day(ours)),
         hours_to_patch=hours_to_patch_movable_nodes(ours),
         missed_page=has_missed_a_page(ours),
+        missing_with_good_image=with_good_image
+        and sum(missing_pod_hours(with_good_image).values()),
     )
 
 
@@ -108,6 +124,17 @@ def by_group(results: Sequence[Result]) -> dict[Group, list[Result]]:
     """Return the results of each group that has any."""
     groups = {group: [each for each in results if each.group == group.value] for group in Group}
     return {group: members for group, members in groups.items() if members}
+
+
+def costs_of_bad_images(results: Iterable[Result]) -> tuple[float, float]:
+    """Return the Pod-hours that the bad images have cost with noderotation, and with stock Karpenter.
+
+    Both leave out what the same clusters lack with a good image, such as the Pods of each scale-up.
+    """
+    compared = [each for each in results if each.missing_with_good_image is not None]
+    anyway = sum(each.missing_with_good_image or 0 for each in compared)
+    ours, alone = (sums(compared, each)[MISSING] for each in (Setup.NODEROTATION, Setup.ALONE))
+    return ours - anyway, alone - anyway
 
 
 def sums(results: Iterable[Result], setup: Setup) -> Counter[str]:

@@ -13,12 +13,14 @@ from tests.support.twin.measures import (
     OUTAGE,
     REPLACED,
 )
-from tests.support.twin.results import Result, by_group, sums
-from tests.support.twin.standstill import PAGES
+from tests.support.twin.results import Result, by_group, costs_of_bad_images, sums
+from tests.support.twin.standstill import COMMANDS, PAGES
 
 _FEWEST_TO_COMPARE = 100
 """Killed Jobs and forced Pods are so rare that their sums over fewer clusters are mostly chance."""
 _TOLERANCE_FOR_NODE_HOURS = 0.02
+_CLUSTERS_PER_WORSE_ONE = 20
+_SHARE_OF_STOCKS_COST = 0.1
 
 
 def missed_targets(results: Sequence[Result]) -> Iterator[str]:
@@ -34,6 +36,8 @@ def _missed_in_group(group: Group, results: Sequence[Result]) -> Iterator[str]:
     ours, alone = sums(results, Setup.NODEROTATION), sums(results, Setup.ALONE)
     if ours[MISSING] > alone[MISSING]:
         yield f"{MISSING}: {ours[MISSING]:.2f} is above stock Karpenter's {alone[MISSING]:.2f}"
+    if group is Group.BAD_IMAGE:
+        yield from _missed_with_bad_images(results)
     if not group.is_ordinary:
         return
     if paged := [each.seed for each in results if each.value(Setup.NODEROTATION, PAGES)]:
@@ -43,6 +47,17 @@ def _missed_in_group(group: Group, results: Sequence[Result]) -> Iterator[str]:
             f"{NODE_HOURS}: {ours[NODE_HOURS]} is not within {_TOLERANCE_FOR_NODE_HOURS:.0%} of stock"
             f" Karpenter's {alone[NODE_HOURS]}"
         )
+
+
+def _missed_with_bad_images(results: Sequence[Result]) -> Iterator[str]:
+    worse = [each.seed for each in results if each.misses_more_pods]
+    if len(worse) * _CLUSTERS_PER_WORSE_ONE > len(results):
+        yield f"Clusters that lack over a tenth more Pod-hours: {worse}, of {len(results)}"
+    if seeds := [each.seed for each in results if each.value(Setup.NODEROTATION, COMMANDS)]:
+        yield f"{COMMANDS}: in the seeds {seeds}"
+    ours, alone = costs_of_bad_images(results)
+    if ours > _SHARE_OF_STOCKS_COST * alone:
+        yield f"Pod-hours lost to the images: {ours:.1f} is over a tenth of stock Karpenter's {alone:.1f}"
 
 
 def missed_in_all(ours: Counter[str], alone: Counter[str]) -> Iterator[str]:

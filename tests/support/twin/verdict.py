@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from datetime import datetime, timedelta
+from itertools import combinations
 
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
@@ -29,6 +30,7 @@ from tests.support.twin.deadline_rules import (
 )
 from tests.support.twin.detach_rules import misused_detaches
 from tests.support.twin.feature_rules import load_balancer_faults, lost_last_replicas
+from tests.support.twin.measures import explained_outages, outages
 from tests.support.twin.move_rules import (
     long_outages_after_evictions,
     needless_returns,
@@ -38,7 +40,10 @@ from tests.support.twin.timeline import (
     DO_NOT_DISRUPT,
     DORMANT,
     LASTING,
+    NEEDS,
+    OWN_ALARM,
     Attempt,
+    Cause,
     Drain,
     Life,
     Move,
@@ -57,6 +62,9 @@ from tests.support.twin.timeline import (
 )
 
 _RECOVERY_TIMEOUT = 15 * MINUTE
+_HALF_AN_HOUR = 30 * MINUTE
+_TIME_TO_COME_UP = 5 * MINUTE
+"""By how much the same outage can differ between two runs, because a Pod waits for a node in one."""
 _PROVISIONING = timedelta(seconds=15)
 """How soon after an eviction Karpenter launches a node for the Pod's replacement."""
 
@@ -73,6 +81,8 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "spread": _cost_of_bad_nodes(ours),
         "timing": _untimely_rotations(ours),
         "dead": _evictions_of_living_pods(ours),
+        "prolonged": prolonged_outages(ours, alone),
+        "unpaged": _dead_pods_without_a_page(ours),
         "detached": misused_detaches(ours),
         "balancer": load_balancer_faults(ours),
         "replica": lost_last_replicas(ours),
@@ -399,7 +409,7 @@ def healthy_pods_stopped_by_day(run: Timeline) -> list[Stop]:
 
 
 def _evictions_of_living_pods(run: Timeline) -> Iterator[str]:
-    """Yield each eviction or deletion outside a move whose Pod was Ready or young, or whose node was not Drifted."""
+    """Yield each removal outside a move whose Pod was Ready or young, or whose node was not Drifted."""
     for eviction in run.evictions_without_a_move:
         versions = (e.obj for e in run.life_of("Pod", eviction.uid) if e.at <= eviction.at)
         *_, pod = (each for each in versions if not is_terminating(each))
@@ -412,6 +422,62 @@ def _evictions_of_living_pods(run: Timeline) -> Iterator[str]:
             yield f"{what}, although its node was not Drifted"
         elif not any(name_of(pod) in each for each in run.messages("DeadPodEvicted")):
             yield f"{what}, and no Event said why"
+
+
+def prolonged_outages(ours: Timeline, alone: Timeline) -> Iterator[str]:
+    """Yield each outage that outlasted stock Karpenter's after noderotation had removed a Pod during it.
+
+    Only a cluster without a bad node has the same outages in both runs.
+    """
+    if ours.bad_nodes:
+        return
+    theirs = list(outages(alone))
+    for outage in (each for each in explained_outages(ours) if each.cause is Cause.CRASH):
+        start, end = outage.period
+        own = (each for each in ours.evictions if each.accepted and each.app == outage.app)
+        if not any(start <= each.at < end for each in own):
+            continue
+        ends = (e.end for app, e in theirs if app == outage.app and e.start < end and start < e.end)
+        if end - max(ends, default=start) > _TIME_TO_COME_UP:
+            yield f"{outage}, and noderotation removed one of its Pods meanwhile"
+
+
+def _dead_pods_without_a_page(run: Timeline) -> Iterator[str]:
+    """Yield when two Pods had first been dead on bad nodes for half an hour, if noderotation never paged."""
+    if not run.cluster.group.has_minimal_policy or any(e.alert != OWN_ALARM for e in run.pages):
+        return
+    lasting = sorted(
+        Period(start + _HALF_AN_HOUR, end)
+        for start, end in _deaths_on_bad_nodes(run)
+        if end - start >= _HALF_AN_HOUR
+    )
+    for earlier, later in combinations(lasting, 2):
+        if later.start <= earlier.end:
+            yield f"two Pods had been dead on bad nodes for half an hour on {later.start:%a %d %b %H:%M}"
+            return
+
+
+def _deaths_on_bad_nodes(run: Timeline) -> Iterator[Period]:
+    """Yield each period in which a Pod of a healthy service was not Ready on a node that breaks it."""
+    healthy = {app for app, number in run.declared(NEEDS).items() if int(number)}
+    for life in run.lives("Pod"):
+        pod = life[-1].obj
+        node = run.bad_nodes.get(node_of(pod))
+        spoiled = None if node is None else node.first(is_bad)
+        if node is None or spoiled is None or namespace_of(pod) not in healthy:
+            continue
+        if not is_service(pod) or not breaks(node[-1].obj, pod):
+            continue
+        since = None
+        for change in (each for each in life if node_of(each.obj)):
+            is_dead = not is_serving(change.obj) and not is_terminating(change.obj)
+            if is_dead and change.type != "DELETED":
+                since = since or max(change.at, spoiled.at)
+            elif since is not None:
+                yield Period(since, change.at)
+                since = None
+        if since is not None:
+            yield Period(since, run.cluster.end)
 
 
 def launch_loops(run: Timeline) -> Iterator[str]:
