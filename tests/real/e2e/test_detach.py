@@ -22,6 +22,7 @@ from tests.support.real.e2e.plays import Plays
 from tests.support.real.e2e.stage import HookServer
 from tests.support.scenarios.apps import budget_over
 from tests.support.scenarios.manifests import NAMESPACE
+from tests.support.scenarios.signals.scraping import scraped
 
 REPLICAS = 2
 PDBS: dict[str, Object] = {
@@ -40,13 +41,43 @@ def moves(night: BadNight, limit: Object) -> None:
 
 
 def returns(night: BadNight, limit: Object) -> None:
-    """The extra Pod fails on a bad image, and both original Pods stay."""
+    """The extra Pod fails on a bad image, both original Pods stay, and that pages."""
     start = _add_web(night, limit)
     night.release_image({REJECTED_IMAGES: IMAGE})
     night.move_until_a_pod_fails(recovery_timeout="30s")
     night.await_the_end()
     _check_the_end(night, start, created=1)
     assert night.stopped() == []
+    _await_the_page(night)
+
+
+def only_pod_returns(night: BadNight) -> None:
+    """A Deployment's only Pod serves while its replacement fails on a bad image."""
+    night.create_pool(pauses_consolidation=True)
+    night.add_node(night.deployment("web", "600m"))
+    night.release_image({REJECTED_IMAGES: IMAGE})
+    night.move_until_a_pod_fails(recovery_timeout="30s")
+    assert sum(bool(label(pod, names.DETACHED)) for pod in night.world.pods()) == 1
+    night.await_the_end()
+    night.wait_until("only the old Pod is left", lambda: len(night.world.pods()) == 1)
+    assert all(map(_is_ordinary, night.world.pods()))
+    assert night.stopped() == []
+    _await_the_page(night)
+
+
+def _await_the_page(night: BadNight) -> None:
+    """Wait for the series on which the critical alert blames the image."""
+    wanted = (
+        "noderotation_failed_workload_urgent{",
+        f'nodepool="{night.stage.name}"',
+        'urgency="RevisionAtFault"',
+    )
+
+    def pages() -> bool:
+        samples = scraped(night.stage.server.url).items()
+        return any(value and all(each in series for each in wanted) for series, value in samples)
+
+    night.wait_until("the image is blamed", pages)
 
 
 def aborts(night: BadNight) -> None:
@@ -112,6 +143,7 @@ def _is_ordinary(pod: Object) -> bool:
 NIGHTS: dict[str, Night] = {
     **{f"{name}-moves": partial(moves, limit=limit) for name, limit in PDBS.items()},
     **{f"{name}-returns": partial(returns, limit=limit) for name, limit in PDBS.items()},
+    "only-pod-returns": only_pod_returns,
     "detach-aborted": aborts,
     "detached-and-deleted": is_deleted,
 }

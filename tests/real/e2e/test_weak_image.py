@@ -1,4 +1,4 @@
-"""Tests ``drift.soak``, the watch outside the windows, repairs and ``--now`` on a real control plane."""
+"""Tests ``drift.soak``, the trial outside the windows, healing and ``--now`` on a real control plane."""
 
 import pytest
 

@@ -1,14 +1,23 @@
-"""Pods that die on a bad template, and are healed by eviction. Both clusters can play these scenarios."""
+"""Pods that die on a bad template, and are healed. Both clusters can play these scenarios."""
 
 import json
+from collections.abc import Sequence
 from datetime import timedelta
+from functools import partial
 
 from hooks import names
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import annotations_of, name_of, uid_of
+from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.queries import DO_NOT_DISRUPT, anchors, is_leaving, is_ready
-from tests.support.scenarios.apps import Apps, begin_apps
-from tests.support.scenarios.faults import PROBED_POD, annotate_new_nodes, set_image
+from tests.support.scenarios.apps import (
+    Apps,
+    begin_apps,
+    begin_members,
+    begin_together,
+    budget_over,
+)
+from tests.support.scenarios.faults import PROBED_POD, annotate_new_nodes, fail_pod, set_image
 from tests.support.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.support.scenarios.policies import closed_window, policy, stamp
 from tests.support.scenarios.stage import Object, Stage
@@ -40,10 +49,7 @@ def scale_up_and_roll_back(stage: Stage) -> None:
     """A scale-up gets a bad template outside the windows. Taking the template back heals the app."""
     world = begin_apps(stage, (2,), Shape(grace="2m", pod_annotations=PROBED_POD)).world
     healthy = _serving(world)
-
-    def is_halted() -> bool:
-        return names.VERIFICATION_FAILED in annotations_of(world.pool())
-
+    is_halted = partial(_is_halted, world)
     _govern(world, maintenanceWindows=[closed_window(stage.now())])
     set_image(world, "never")
     stage.api.patch("Deployment", f"{world.name}-0", {"spec": {"replicas": 4}}, NAMESPACE)
@@ -59,10 +65,49 @@ def scale_up_and_roll_back(stage: Stage) -> None:
     stage.wait_until("the halt is over", lambda: not is_halted(), _A_TURN)
     assert healthy < _serving(world)
     assert _reasons(world).count("DeadPodEvicted") == 2
-    pools = (
-        e.object for e in stage.changes[begun:] if (e.kind, e.name) == ("NodePool", world.name)
-    )
-    assert not any(map(anchors, pools)), "A rotation has started outside the windows."
+    assert not _has_rotated(world, stage.changes[begun:])
+
+
+def scale_up_onto_one_node(stage: Stage) -> None:
+    """All added Pods hang on a single node with a bad template, which is enough for a halt."""
+    web = lodgers(stage.name, "web", "1800m", 2)
+    web["spec"]["template"]["metadata"]["annotations"] = dict(PROBED_POD)
+    world = begin_together(stage, web, Shape(grace="2m")).world
+    _govern(world, maintenanceWindows=[closed_window(stage.now())])
+    set_image(world, "never")
+    stage.api.patch("Deployment", name_of(web), {"spec": {"replicas": 4}}, NAMESPACE)
+    stage.wait_until("the NodePool is halted", partial(_is_halted, world), _A_TURN)
+    assert len({pod["spec"]["nodeName"] for pod in world.pods() if not is_ready(pod)}) == 1
+
+
+def members_under_a_default_pdb(stage: Stage) -> None:
+    """Three members hang on a template, and their PDB refuses each eviction. Taking it back heals them."""
+    world = begin_members(stage, (3,), Shape(grace="2m", pod_annotations=PROBED_POD)).world
+    stage.api.apply_objects(budget_over(world.name))
+    _govern(world, maintenanceWindows=[closed_window(stage.now())])
+    # A Pod that is unready within seconds of its start has never worked.
+    stage.pause(15)
+    nodes = set(world.claims())
+    for pod in world.pods():
+        fail_pod(world, name_of(pod), since=stage.now())
+    stage.pause(25)
+    assert not _serving(world)
+
+    begun = len(stage.changes)
+    annotate_new_nodes(world, {"noderotation-e2e/release": "fixed"})
+    stage.wait_until("all members are Ready", lambda: len(_serving(world)) == 3, _A_TURN)
+    assert _reasons(world).count("DeadPodEvicted") == 3
+    assert not _has_rotated(world, stage.changes[begun:])
+    assert nodes < set(world.claims())
+
+
+def _is_halted(world: World) -> bool:
+    return names.VERIFICATION_FAILED in annotations_of(world.pool())
+
+
+def _has_rotated(world: World, changes: Sequence[Change]) -> bool:
+    pools = (e.object for e in changes if (e.kind, e.name) == ("NodePool", world.name))
+    return any(map(anchors, pools))
 
 
 def moved_pod_lands_on_a_bad_old_node(stage: Stage) -> None:
@@ -113,4 +158,9 @@ def _database_beside_an_attractive_node(world: Apps) -> Object:
     return pod
 
 
-SCENARIOS = {"scale-up": scale_up_and_roll_back, "stray": moved_pod_lands_on_a_bad_old_node}
+SCENARIOS = {
+    "scale-up": scale_up_and_roll_back,
+    "one-node": scale_up_onto_one_node,
+    "members": members_under_a_default_pdb,
+    "stray": moved_pod_lands_on_a_bad_old_node,
+}

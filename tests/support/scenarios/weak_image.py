@@ -36,7 +36,9 @@ def soak_halt_and_roll_back(stage: Stage) -> None:
     rules = policy(world.name, safety=safety)
     rules["spec"] |= spec
     stage.api.apply_objects(rules)
-    stage.wait_until("the first rotation is watched", lambda: has(names.WATCHED))
+    stage.wait_until("the first node is rotated", partial(_are_gone, world, first, 1))
+    stage.wait_until("the rotation is over", lambda: not anchors(world.pool()))
+    assert has(names.TRIAL)
     stage.pause(10)
     (weak,) = added()
     assert not anchors(world.pool()), "A second rotation has started during the soak."
