@@ -1,6 +1,10 @@
-"""Gives the one verdict on a Pod that the move, the soak, the verification, the watch and the halt use.
+"""Gives the one verdict on a Pod, which moves, verifications, the trial and healing all use.
 
-The verdict depends only on the Pod, the time, and the :class:`Terms` that the caller knows.
+**A Pod is healthy, starting or failing, and a failure points to its workload, its surroundings or its node's
+revision.** The verdict depends only on the Pod, the time, and the :class:`Terms` that the caller knows.
+
+For example, a new Pod runs without an error, but is not Ready. It is starting for ``recoveryTimeout``, and
+then fails because of the revision. Had it reported a missing Secret, it would fail at once, for its own fault.
 
 What the verdict is for a Pod that:
 

@@ -1,5 +1,11 @@
 """The checks that decide whether a rotation may start, in one ordered list: :data:`START_CHECKS`.
 
+**A due node is rotated unless something blocks it, and the first check that fails names the blocker.**
+A blocker of the NodePool stops all its nodes. A blocker of one node lets the next node go first.
+
+For example, a due node runs a Pod with ``do-not-disrupt``. By day, ``window_is_open`` fails for the whole
+NodePool. At night, a check of the node's Pods fails, ``status`` names that Pod, and the next node is rotated.
+
 Each check returns a :class:`StartBlocker`, or None if the check passes. The checks run before a new rotation
 and before a retry, and the forecast runs the same list. The checks for a rotation that has already started
 are in :mod:`hooks.rotation.checks.may_write.pre_delete`.
