@@ -1,4 +1,4 @@
-"""Tests which dead Pods are evicted, which get their node rotated, and which are left alone."""
+"""Tests which dead Pods are detached, evicted or deleted, which are kept, and which are left alone."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -7,33 +7,33 @@ from typing import Any
 
 import pytest
 
+from hooks.rotation.healing.rules import MAX_WORKLOADS, Diagnosis, Evidence, Examiner
 from hooks.rotation.health.drift import is_outdated
+from hooks.rotation.model.healing import Eviction, Removal
 from hooks.rotation.model.moves import FailedWorkload, MoveState, Return, Returns
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.pods import Controller, Crash, Pod
+from hooks.rotation.model.pods import Budget, Controller, Crash, Pod, Volume
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import LIST_LIMIT, ReadError, ReadTimeoutError
-from hooks.rotation.model.records import VerificationRecord, Workload
-from hooks.rotation.model.urgent import Eviction, Repairs
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.state.workloads import workload_key
-from hooks.rotation.trust.repair.diagnosis import MAX_WORKLOADS, Diagnosis, Examiner, Trial
 from tests.support.objects.lanes import with_lane
 from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, app, pod
 from tests.support.rotation.observations import observed
 from tests.support.rotation.repair_objects import (
+    API,
     BAD,
     CLOSED_PDB,
     CURRENT,
     DB,
+    DETACHING,
     HALT,
     HOUR,
     NEW,
     NOW_OPEN,
     OLD,
     PINNED,
-    PLAIN,
     POLICY,
     POOL,
     SECOND,
@@ -41,15 +41,18 @@ from tests.support.rotation.repair_objects import (
     crashing,
     evicted,
     healthy,
+    of_deployment,
     stillborn,
     stopped,
     view_of,
 )
 
 CLAIMS = (NEW, SECOND, CURRENT)
-FIRST, SCOUT, FOLLOWS = Trial.FIRST_OF_WORKLOAD, Trial.FIRST_OF_NODEPOOL, Trial.WORKS_ELSEWHERE
+FIRST, FOLLOWS = Evidence.OLDER_THAN_DRIFT, Evidence.WORKS_ELSEWHERE
 AFTER_THE_DRIFT = 16 * MINUTE
-NEIGHBOUR = healthy("mail-0", "new")
+HALTED = replace(POOL, halt=HALT)
+LONG_DRIFTED = (replace(NEW, drifted_at=NOW - 5 * HOUR), CURRENT)
+UNDER_A_PDB: dict[str, Any] = {"pdbs": [CLOSED_PDB, Budget("api", "shop", app("api"))]}
 
 
 def diagnose(*pods: Pod, policy: Policy = POLICY, turn: int = 0, **world: Any) -> Diagnosis:
@@ -59,17 +62,18 @@ def diagnose(*pods: Pod, policy: Policy = POLICY, turn: int = 0, **world: Any) -
     return Examiner(view, view.reader, policy).diagnose(drifted, turn)
 
 
-def cures(*pods: Pod, **world: Any) -> dict[str, Trial]:
+def cures(*pods: Pod, **world: Any) -> dict[str, Evidence]:
     diagnosis = diagnose(*pods, **world)
-    assert diagnosis.broken == {}
-    return {cure.dead.pod.name: cure.trial for cure in diagnosis.cures}
+    assert diagnosis.kept == []
+    return {cure.dead.pod.name: cure.evidence for cure in diagnosis.cures}
 
 
-def of_deployment(name: str) -> Pod:
-    labels = {"app": name, "pod-template-hash": "1"}
-    return stillborn(
-        f"{name}-1-x", controller_kind="ReplicaSet", controller_name=f"{name}-1", labels=labels
-    )
+def removal(dead: Pod, *others: Pod, **world: Any) -> Removal | None:
+    """Return how the first Pod is removed. The Deployment ``api`` exists, and its Pods may be detached."""
+    world = {"policy": DETACHING, "controllers": {"api": Controller(app("api"), 2)}} | world
+    diagnosis = diagnose(dead, *others, **world)
+    assert diagnosis.kept == []
+    return next((cure.removal for cure in diagnosis.cures if cure.dead.pod == dead), None)
 
 
 # --- Which Pods are dead. ---
@@ -79,7 +83,7 @@ def of_deployment(name: str) -> Pod:
     "dead",
     [
         pytest.param(stopped("db-0"), id="it hangs"),
-        pytest.param(stopped("db-0", 15 * MINUTE), id="for just the timeout"),
+        pytest.param(stopped("db-0", 20 * MINUTE), id="since the drift"),
         pytest.param(stopped("db-0", 47 * HOUR), id="since the weekend"),
         pytest.param(stillborn("db-0"), id="it was never Ready"),
         pytest.param(crashing("db-0", 8), id="it crashes"),
@@ -98,7 +102,6 @@ def test_a_dead_pod_is_evicted(dead: Pod) -> None:
     "left",
     [
         pytest.param(pod("db-0", "new"), id="healthy"),
-        pytest.param(stopped("db-0", 14 * MINUTE), id="it has time left"),
         pytest.param(crashing("db-0", 2), id="a young crash loop"),
         pytest.param(stopped("db-0", 73 * HOUR), id="sick for three days"),
         pytest.param(stopped("db-0", problem="InvalidImageName"), id="its own fault"),
@@ -115,6 +118,11 @@ def test_a_dead_pod_is_evicted(dead: Pod) -> None:
 )
 def test_any_other_pod_stays(left: Pod) -> None:
     assert cures(left) == {}
+
+
+def test_a_pod_gets_its_recovery_timeout_even_on_a_node_that_the_halt_blames() -> None:
+    assert cures(stopped("db-0", 14 * MINUTE), pool=HALTED) == {}
+    assert cures(stopped("db-0", 15 * MINUTE), pool=HALTED) == {"db-0": Evidence.BLAMED}
 
 
 def test_a_pod_gets_twice_the_time_that_a_sibling_has_needed() -> None:
@@ -139,37 +147,87 @@ def test_a_pod_that_is_ready_between_its_crashes_waits_for_the_next_one() -> Non
     assert cures(replace(ready, created=NEW.created)) == {}
 
 
-# --- Releases. ---
-
-RELEASE = (
-    of_deployment("api"),
-    replace(of_deployment("api"), name="api-1-y", conditions=NEIGHBOUR.conditions),
-)
+# --- The evidence, and the removal. ---
 
 
 @pytest.mark.parametrize(
-    ("state", "is_evicted"),
-    [({"has_rolled_out": True}, True), ({"replaced_pod": "uid"}, True), ({}, False)],
+    ("pods", "world", "evidence"),
+    [
+        ([stopped("db-0"), healthy("db-1")], {"pool": HALTED}, Evidence.WORKS_ELSEWHERE),
+        ([stopped("db-0", 100 * HOUR)], {"pool": HALTED}, Evidence.BLAMED),
+        ([stillborn("db-0")], {}, Evidence.NEVER_WORKED),
+        ([stopped("db-0")], {}, Evidence.OLDER_THAN_DRIFT),
+        ([stopped("db-0")], {"claims": LONG_DRIFTED}, Evidence.NONE),
+        ([stopped("db-0"), healthy("db-1", "second")], {}, Evidence.OLDER_THAN_DRIFT),
+    ],
 )
-def test_a_deployments_pod_stays_during_a_release(state: dict[str, Any], is_evicted: bool) -> None:
-    controllers = {"api": Controller(app("api"), 2, **state)}
-    assert bool(cures(*RELEASE, controllers=controllers)) is is_evicted
+def test_the_strongest_evidence_counts(
+    pods: Sequence[Pod], world: dict[str, Any], evidence: Evidence
+) -> None:
+    assert cures(*pods, **world) == {"db-0": evidence}
 
 
-def test_a_release_is_no_excuse_for_an_app_that_is_down() -> None:
-    assert cures(of_deployment("api"), controllers={"api": Controller(app("api"), 1)})
-
-
-def test_a_statefulsets_pod_stays_while_its_versions_differ() -> None:
+def test_the_pod_of_a_release_that_has_never_worked_on_its_node_is_evicted() -> None:
     release = stillborn("db-1", labels={"app": "db", "controller-revision-hash": "2"})
-    assert cures(healthy("db-0"), release) == {}
+    assert cures(healthy("db-0"), release) == {"db-1": Evidence.NEVER_WORKED}
 
 
-@pytest.mark.parametrize(("claim", "name"), [("new", "web"), ("second", "api")])
-def test_a_release_is_no_excuse_once_an_eviction_has_helped(claim: str, name: str) -> None:
-    controllers = {"api": Controller(app("api"), 2)}
-    pool = evicted(Eviction(claim, Workload("shop", "Deployment", name), NOW - 10 * MINUTE))
-    assert cures(*RELEASE, controllers=controllers, pool=pool)
+HUNG = of_deployment(stopped("api-1-x"))
+
+
+@pytest.mark.parametrize(
+    ("pods", "world"),
+    [
+        pytest.param([HUNG], {"pool": HALTED}, id="the halt blames its node"),
+        pytest.param([of_deployment(stillborn("api-1-x"))], {}, id="it has never worked"),
+        pytest.param([HUNG, of_deployment(healthy("api-1-y"))], {}, id="it works elsewhere"),
+        pytest.param([stopped("db-0")], {}, id="it failed before the drift, in a StatefulSet"),
+        pytest.param(
+            [HUNG], {"policy": POLICY}, id="it failed before the drift, without detachPods"
+        ),
+    ],
+)
+def test_with_evidence_a_pod_is_evicted_or_deleted_if_its_pdb_refuses(
+    pods: Sequence[Pod], world: dict[str, Any]
+) -> None:
+    assert removal(*pods, **world) is Removal.EVICT
+    assert removal(*pods, **world, **UNDER_A_PDB) is Removal.DELETE
+
+
+@pytest.mark.parametrize("world", [{}, UNDER_A_PDB], ids=["no PDB", "a PDB"])
+@pytest.mark.parametrize("ago", [AFTER_THE_DRIFT, HOUR], ids=["after the drift", "before it"])
+def test_a_pod_that_may_recover_is_only_detached(ago: timedelta, world: dict[str, Any]) -> None:
+    assert removal(of_deployment(stopped("api-1-x", ago)), **world) is Removal.DETACH
+
+
+def test_a_detached_pod_is_not_removed_again() -> None:
+    assert removal(replace(HUNG, detached=True), pool=HALTED) is None
+
+
+def test_without_evidence_a_pod_that_cannot_be_detached_gets_45_minutes() -> None:
+    assert removal(stopped("db-0", 44 * MINUTE), claims=LONG_DRIFTED) is None
+    assert removal(stopped("db-0", 45 * MINUTE), claims=LONG_DRIFTED) is Removal.EVICT
+
+
+def test_without_evidence_a_pod_is_deleted_only_in_a_window() -> None:
+    world = {"claims": LONG_DRIFTED} | UNDER_A_PDB
+    assert removal(stopped("db-0"), **world) is None
+    in_window = replace(POLICY, windows=(NOW_OPEN,))
+    assert removal(stopped("db-0"), policy=in_window, **world) is Removal.DELETE
+
+
+def test_a_pod_that_may_replay_a_log_is_deleted_only_if_the_halt_blames_its_node() -> None:
+    def replaying(ago: timedelta) -> Pod:
+        return stillborn("db-0", ago, running_since=NOW - ago, volumes=(Volume("data"),))
+
+    assert removal(replaying(HOUR), **UNDER_A_PDB) is None
+    assert removal(replaying(3 * HOUR), **UNDER_A_PDB) is Removal.DELETE
+    assert removal(replaying(HOUR), pool=HALTED, **UNDER_A_PDB) is Removal.DELETE
+
+
+def test_do_not_disrupt_does_not_protect_a_pod_that_has_never_started() -> None:
+    rejected = stillborn("db-0", phase="Pending", problem="StartError", do_not_disrupt="true")
+    assert removal(rejected) is Removal.EVICT
 
 
 # --- The order of the experiments. ---
@@ -185,18 +243,6 @@ def test_one_pod_of_each_workload_goes_first_and_the_others_follow_a_healthy_one
 def test_the_others_get_a_minute_to_recover_with_their_sibling() -> None:
     recovered = replace(healthy("db-1"), ready_since=NOW - MINUTE / 2)
     assert cures(stopped("db-0"), recovered) == {}
-
-
-def test_after_the_drift_one_pod_goes_for_the_nodepool_until_a_current_node_works() -> None:
-    dead = (stopped("db-0", AFTER_THE_DRIFT), stopped("web-0", 17 * MINUTE))
-    assert cures(*dead) == {"web-0": SCOUT}
-    assert cures(*dead, pool=evicted(Eviction("new", WEB, NOW))) == {"web-0": SCOUT}
-    assert cures(dead[0], pool=evicted(Eviction("second", WEB, NOW - 5 * MINUTE))) == {}
-    in_vain = evicted(Eviction("second", WEB, NOW - 46 * MINUTE, in_vain=True))
-    earlier = replace(NEW, drifted_at=NOW - 2 * HOUR)
-    assert cures(stopped("db-0"), pool=in_vain, claims=(earlier,)) == {"db-0": SCOUT}
-    assert cures(*dead, healthy("mail-0")) == {"db-0": FIRST, "web-0": FIRST}
-    assert cures(*dead, stopped("mail-0")) == {"mail-0": FIRST}
 
 
 def test_no_pod_tries_a_node_from_which_a_move_has_gone_back() -> None:
@@ -222,6 +268,13 @@ def test_no_second_pod_goes_while_the_first_is_on_its_way(
     others: Sequence[Pod], eviction: Eviction | None
 ) -> None:
     assert cures(stopped("db-0"), *others, pool=evicted(*filter(None, [eviction]))) == {}
+
+
+def test_no_second_pod_is_detached_while_the_first_awaits_its_replacement() -> None:
+    pool = evicted(Eviction("new", API, NOW - MINUTE))
+    second = replace(HUNG, name="api-1-y")
+    assert removal(HUNG, second, pool=pool) is Removal.DETACH
+    assert removal(HUNG, replace(second, detached=True), pool=pool) is None
 
 
 def test_a_decided_pod_stays_the_choice() -> None:
@@ -256,7 +309,7 @@ def test_an_eviction_in_vain_is_repeated_later_if_the_workload_works_elsewhere(
 
 def test_all_members_of_a_statefulset_that_may_lack_its_quorum_go_together() -> None:
     members = [stopped("db-0"), stopped("db-1", node="second"), stopped("db-2", node="second")]
-    assert set(cures(*members).values()) == {Trial.ALL_MEMBERS}
+    assert list(cures(*members)) == ["db-0", "db-1", "db-2"]
     assert len(cures(*members, pool=evicted(JUST_NOW, replace(JUST_NOW, claim="second")))) == 3
 
 
@@ -276,7 +329,7 @@ def test_many_workloads_are_read_in_turns_and_the_decided_ones_in_each() -> None
     turns = [diagnose(*dead, turn=turn) for turn in range(2)]
     assert [len(each.cures) for each in turns] == [MAX_WORKLOADS] * 2
     assert len({cure.dead.pod.name for each in turns for cure in each.cures}) == len(dead)
-    assert all("new" not in each.sound for each in turns)
+    assert all("new" not in each.weighed for each in turns)
     pool = evicted(Eviction("new", WEB, NOW))
     assert all("web-0" in cures(*dead, stopped("web-0"), pool=pool, turn=n) for n in range(2))
 
@@ -302,89 +355,52 @@ def test_a_pod_that_has_died_during_another_workloads_move_waits_for_its_end(
     assert bool(cures(stopped("db-0"), pool=pool, claims=(NEW, OLD))) is is_evicted
 
 
-def test_the_old_node_of_a_rotation_is_left_to_that_rotation() -> None:
-    pool = with_lane(POOL, anchor="new")
-    assert cures(stopped("db-0"), pool=pool) == {}
-    repair = Repairs(NOW, NOW, frozenset(), frozenset({"new"}))
-    found = diagnose(stopped("db-0", 20 * HOUR), NEIGHBOUR, pool=replace(pool, repair=repair))
-    assert "because its node is being rotated" in found.broken["new"].why
-
-
-# --- Dead Pods that cannot be evicted. ---
-
-KEPT: dict[str, Any] = {"pdbs": [CLOSED_PDB]}
-HALTED = replace(POOL, failures=HALT)
+# --- Dead Pods that only a user can remove. ---
 
 
 @pytest.mark.parametrize(
-    ("changes", "world", "words", "is_urgent"),
+    ("changes", "world", "words"),
     [
-        ({}, KEPT, "PodDisruptionBudget shop/db refuses that", True),
-        ({}, {"denial": ReadError("forbidden")}, "lacks the permission", True),
-        ({}, {"denial": "No"}, "an admission webhook or policy denies", False),
-        ({"do_not_disrupt": "true"}, {}, "it has karpenter.sh/do-not-disrupt", False),
-        ({"assigned_at_creation": True}, {}, "only a drain can move it", False),
-        ({}, {"nodes": [Node("new", do_not_disrupt="true")]}, "its Node has", False),
-        ({}, {"nodes": []}, "its Node is gone", False),
-        ({}, {"policy": PLAIN}, "lacks drift.repairOutsideWindows", False),
-        ({}, {"policy": replace(POLICY, rotate_drifted=False)}, "lacks rotateDrifted", False),
-        ({}, {"pool": replace(POOL, freeze=NOW + HOUR)}, "rotations are stopped", False),
-        ({}, {"policy": replace(POLICY, suspend=True)}, "rotations are stopped", False),
+        ({}, UNDER_A_PDB | {"denial": "No"}, "PodDisruptionBudget refuses the eviction, and No"),
+        ({}, {"denial": ReadError("forbidden")}, "lacks the permission to evict"),
+        ({}, {"denial": "No"}, "an admission webhook or policy denies"),
+        ({"do_not_disrupt": "true"}, {}, "it has karpenter.sh/do-not-disrupt"),
+        ({"assigned_at_creation": True}, {}, "only a drain can move it"),
+        ({}, {"nodes": [Node("new", do_not_disrupt="true")]}, "its Node has"),
+        ({}, {"nodes": []}, "its Node is gone"),
         (
             {},
             {"policy": replace(POLICY, recreate=True), "pool": replace(POOL, static=True)},
             "no capacity",
-            False,
         ),
     ],
 )
-def test_only_a_refusal_of_the_api_server_moves_the_neighbours_by_day(
-    changes: dict[str, Any], world: dict[str, Any], words: str, is_urgent: bool
+def test_a_pod_that_cannot_be_removed_is_kept_with_the_cause(
+    changes: dict[str, Any], world: dict[str, Any], words: str
 ) -> None:
-    found = diagnose(stopped("db-0", **changes), NEIGHBOUR, **world)
+    found = diagnose(stopped("db-0", **changes), **world)
     assert found.cures == []
-    assert words in found.broken["new"].why
-    assert found.broken["new"].is_urgent is is_urgent
+    (kept,) = found.kept
+    assert (kept.claim, kept.pod) == ("new", "shop/db-0")
+    assert words in kept.why
 
 
-def test_a_window_allows_evictions_without_the_field() -> None:
-    assert cures(stopped("db-0"), policy=replace(PLAIN, windows=(NOW_OPEN,)))
+def test_without_evidence_no_user_is_asked_to_remove_a_pod() -> None:
+    found = diagnose(stopped("db-0", do_not_disrupt="true"), claims=LONG_DRIFTED)
+    assert found == Diagnosis(weighed={"new"})
 
 
-@pytest.mark.parametrize(
-    ("ago", "pool", "evidence"),
-    [
-        (HOUR, POOL, "It failed shortly before the node became Drifted."),
-        (13 * HOUR, POOL, None),
-        (AFTER_THE_DRIFT, POOL, None),
-        (100 * HOUR, HALTED, "The halt blames the node."),
-    ],
-)
-def test_a_rotation_by_day_needs_evidence(ago: timedelta, pool: Pool, evidence: str | None) -> None:
-    broken = diagnose(stopped("db-0", ago), NEIGHBOUR, pool=pool, **KEPT).broken
-    assert [each.why.endswith(str(evidence)) for each in broken.values()] == [True] * bool(evidence)
-    assert all(each.is_urgent for each in broken.values())
-
-
-def test_a_node_on_which_nothing_works_needs_no_window() -> None:
-    assert diagnose(stopped("db-0", 30 * HOUR), policy=PLAIN).broken["new"].is_urgent
-    late = stopped("db-0", AFTER_THE_DRIFT)
-    assert diagnose(late, **KEPT).broken == {}
-    assert diagnose(late, healthy("mail-0"), **KEPT).broken["new"].is_urgent
-
-
-def test_the_most_urgent_reason_of_a_node_counts() -> None:
-    protected = stopped("app-0", do_not_disrupt="true")
-    last = stopped("web-0", do_not_disrupt="true")
-    found = diagnose(protected, stopped("db-0"), last, NEIGHBOUR, **KEPT)
-    assert "shop/db-0" in found.broken["new"].why
+def test_a_kept_pod_does_not_delay_the_healing_of_another_workload() -> None:
+    found = diagnose(stopped("app-0", do_not_disrupt="true"), stopped("db-0"))
+    assert [each.pod for each in found.kept] == ["shop/app-0"]
+    assert [each.dead.pod.name for each in found.cures] == ["db-0"]
 
 
 @pytest.mark.parametrize(
     "world", [{"error": ReadError("no")}, {"denial": ReadTimeoutError("late")}]
 )
 def test_a_failed_read_decides_nothing(world: dict[str, Any]) -> None:
-    assert diagnose(stopped("db-0"), **world) == Diagnosis(sound={"second"})
+    assert diagnose(stopped("db-0"), **world) == Diagnosis(weighed={"second"})
 
 
 def test_a_node_that_is_not_drifted_is_not_outdated_whatever_its_hash() -> None:

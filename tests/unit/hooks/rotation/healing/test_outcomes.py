@@ -8,16 +8,16 @@ from typing import Any
 import pytest
 
 from hooks.rotation.context import View
+from hooks.rotation.healing.review import MAX_EXAMINED, review_healing
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.healing import EVICTION_TIME, Eviction
 from hooks.rotation.model.moves import MoveState, MovingWorkload, Return, Returns
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.urgent import EVICTION_TIME, Eviction
 from hooks.rotation.model.writes import CloseNode, EvictDeadPod, ReopenNode
 from hooks.rotation.state.evictions import claims_to_close
-from hooks.rotation.trust.repair.review import MAX_EXAMINED, current_repairs, review_repairs
 from hooks.rotation.upkeep.closed_nodes import with_closed_nodes
 from tests.support.objects.lanes import with_lane
 from tests.support.rotation.health_objects import MINUTE, NOW, claim
@@ -32,6 +32,7 @@ from tests.support.rotation.repair_objects import (
     SECOND,
     WEB,
     evicted,
+    healing_after,
     healthy,
     stillborn,
     stopped,
@@ -47,12 +48,11 @@ IDLE = Decision(Step.IDLE, Reason.OUTSIDE_WINDOW)
 
 
 def recorded(view: View) -> Sequence[Eviction]:
-    record = current_repairs(view, "")
-    return () if record is None else record.evictions
+    return healing_after(view).evictions
 
 
 def evicts(view: View) -> list[str]:
-    return [each.name for each in review_repairs(view).writes if isinstance(each, EvictDeadPod)]
+    return [each.name for each in review_healing(view).writes if isinstance(each, EvictDeadPod)]
 
 
 def drifted_nodes(count: int) -> list[Claim]:
@@ -139,8 +139,8 @@ def test_a_node_reopens_if_the_nodepool_cannot_spare_it() -> None:
 
 
 def test_the_drifted_nodes_reopen_while_the_new_ones_are_faulty() -> None:
-    halt = replace(HALT, move=replace(HALT.move, successor="current", new=CURRENT.revision))
-    assert recorded(view_of((), replace(evicted(EARLIER), failures=halt), claims=CLAIMS)) == ()
+    halt = replace(HALT, trial=replace(HALT.trial, nodes=("current",), new=CURRENT.revision))
+    assert recorded(view_of((), replace(evicted(EARLIER), halt=halt), claims=CLAIMS)) == ()
 
 
 def test_an_eviction_is_forgotten_when_it_can_no_longer_matter() -> None:
