@@ -28,9 +28,11 @@ def is_halt_urgent(view: View) -> bool:
 
 
 def faulty_claims(view: View) -> list[Claim]:
-    """Return the nodes that the halt blames."""
+    """Return the nodes with a dead Pod that only a user can remove, and those that the halt blames."""
     halt = current_halt(view)
-    return [] if halt is None else failed_claims(view.obs, halt.trial)
+    keeping = dict.fromkeys(each.claim for each in view.pool.healing.kept)
+    blamed = [] if halt is None else failed_claims(view.obs, halt.trial)
+    return [*filter(None, map(view.claim_named, keeping)), *blamed]
 
 
 def is_refused(view: View, pod: Pod) -> bool:
