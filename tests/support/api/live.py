@@ -170,6 +170,7 @@ class _Logged(Connection):
             logged["resourceVersion"] = resource_version
         if dry_run:
             self._log_dry_run(f"delete {target.shown}", target.name)
+            self.server.delete(path, uid=uid, resource_version=resource_version, dry_run=True)
             return
         with self.live.writing(f"delete {target.shown}", target.name, logged):
             self.server.delete(path, uid=uid, resource_version=resource_version)
