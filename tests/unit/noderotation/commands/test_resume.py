@@ -2,20 +2,24 @@
 
 import json
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from hooks import names
+from hooks.protocol.core import parse_pod
+from hooks.protocol.records import parse_record
+from hooks.rotation.health.versions import version_hashes
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.moves import Return, Returns
 from hooks.rotation.model.records import (
     DriftProbe,
-    FailedRotations,
     Revision,
     VerificationRecord,
-    Watch,
     Workload,
 )
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.state.records import to_annotation
 from tests.support.api.interference import annotations_of, forbidding, moving
 from tests.support.api.kubeconfigs import after_context
@@ -23,6 +27,7 @@ from tests.support.api.standin import Seen, StandIn
 from tests.support.api.things import POOLS, ours, pool
 from tests.support.commands.policies import POLICIES, POOL, THEN, policy
 from tests.support.commands.running import Run
+from tests.support.objects.workloads import fail_to_pull, replica
 
 MOVE = VerificationRecord(
     "api-1",
@@ -32,8 +37,10 @@ MOVE = VerificationRecord(
     new=Revision("ami-bad"),
 )
 LANE_2, LANE_3 = (lane_key(lane, names.VERIFYING) for lane in (2, 3))
-FAILED = {names.VERIFICATION_FAILED: to_annotation(FailedRotations(1, THEN, MOVE))}
-WATCHED = {names.LAST_VERIFIED: to_annotation(VerificationRecord("api-0", THEN))}
+TRIAL = Trial(THEN, MOVE.old, MOVE.new)
+HALT = Halt(1, THEN, TRIAL, workloads=MOVE.workloads, claim=MOVE.claim)
+FAILED = {names.VERIFICATION_FAILED: to_annotation(HALT)}
+ON_TRIAL = {names.TRIAL: to_annotation(TRIAL)}
 PENDING = {LANE_2: to_annotation(replace(MOVE, claim="api-2"))}
 COOLING_DOWN = {LANE_3: to_annotation(VerificationRecord("api-3", THEN))}
 PROBING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN))}
@@ -41,8 +48,8 @@ LOOPING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN, looping="a
 RETURNED = {names.RETURNS: to_annotation(Returns((Return("api-6", "n6", THEN, cause="It hung."),)))}
 UNRELATED = {**ours(freeze="2021-01-01T00:00:00Z"), "example.com/team": "shop"}
 CAUSE = (
-    "Rotations were halted. After NodeClaim api-1 was rotated, these workloads did not recover:"
-    " Deployment shop/web. The new image is ami-bad, and the last good image is ami-good."
+    "Rotations were halted. The trial failed, because Deployment shop/web failed on new nodes. NodeClaim"
+    " api-1 had just been rotated. The new image is ami-bad, and the last good image is ami-good."
 )
 
 
@@ -66,7 +73,7 @@ def test_a_halt_is_a_note_for_check_and_fatal_for_plan(server: StandIn, run: Run
 def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
     server: StandIn, run: Run
 ) -> None:
-    annotations_of(server, POOL).update(FAILED | WATCHED | PENDING | COOLING_DOWN | PROBING)
+    annotations_of(server, POOL).update(FAILED | ON_TRIAL | PENDING | COOLING_DOWN | PROBING)
     done = run("resume", "api")
     assert (done.exit_code, after_context(done.stderr)) == (0, "")
     assert done.stdout.splitlines() == [
@@ -79,16 +86,44 @@ def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
             "again."
         ),
     ]
-    assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | PROBING
+    assert annotations_of(server, POOL) == UNRELATED | ON_TRIAL | COOLING_DOWN | PROBING
 
 
-def test_failing_moved_pods_are_forgotten(server: StandIn, run: Run) -> None:
-    watch = Watch((VerificationRecord("api-0", THEN),), failing=("api-0",))
-    annotations_of(server, POOL)[names.WATCHED] = to_annotation(watch)
+def put_a_failing_pod_on_trial(server: StandIn) -> Trial:
+    began = datetime.now(UTC).replace(microsecond=0) - timedelta(hours=1)
+    pod = replica("web", "new", ready=False)
+    pod["metadata"]["creationTimestamp"] = format_timestamp(began)
+    pod["status"]["phase"] = "Pending"
+    fail_to_pull(pod)
+    server.put("/api/v1/namespaces/default/pods", pod)
+    versions = version_hashes([parse_pod(pod)])
+    trial = replace(TRIAL, since=began, nodes=("node-new",), versions=versions, loaded=began)
+    annotations_of(server, POOL)[names.TRIAL] = to_annotation(trial)
+    return trial
+
+
+def test_pods_that_fail_on_trial_are_forgotten_and_the_trial_continues(
+    server: StandIn, run: Run
+) -> None:
+    trial = put_a_failing_pod_on_trial(server)
     assert run("resume", "api").stdout.splitlines()[:2] == [
-        "NodePool api: Pods that were moved from NodeClaim api-0 were failing.",
+        "NodePool api: Pods were failing on new nodes.",
         "These failures no longer stop rotations in NodePool api.",
     ]
+    stored = parse_record(Trial, annotations_of(server, POOL)[names.TRIAL])
+    assert isinstance(stored, Trial)
+    assert replace(stored, since=trial.since) == trial
+    assert "nothing was changed" in run("resume", "api").stdout
+
+
+def test_a_drift_loop_is_removed_without_the_permission_to_read_pods(
+    server: StandIn, run: Run
+) -> None:
+    trial = put_a_failing_pod_on_trial(server)
+    annotations_of(server, POOL).update(LOOPING)
+    server.rules.append(forbidding("GET", "/api/v1/pods"))
+    assert run("resume", "api").exit_code == 0
+    assert annotations_of(server, POOL) == UNRELATED | {names.TRIAL: to_annotation(trial)}
 
 
 def test_a_dry_run_reports_the_same_annotations_and_changes_nothing(
@@ -114,7 +149,7 @@ def test_a_dry_run_reports_the_same_annotations_and_changes_nothing(
 
 def test_a_nodepool_that_is_not_halted_is_left_unchanged(server: StandIn, run: Run) -> None:
     server.put(POLICIES, policy(failureThreshold=2))
-    annotations_of(server, POOL).update(FAILED | WATCHED | PENDING | PROBING)
+    annotations_of(server, POOL).update(FAILED | ON_TRIAL | PENDING | PROBING)
     done = run("resume", "api")
     assert (done.exit_code, server.writes()) == (0, [])
     assert done.stdout.splitlines() == [
@@ -131,31 +166,43 @@ def test_skip_verification_removes_only_the_pending_verifications(
     server: StandIn, run: Run
 ) -> None:
     first_lane = {names.VERIFYING: to_annotation(MOVE)}
-    annotations_of(server, POOL).update(first_lane | PENDING | COOLING_DOWN | WATCHED)
+    annotations_of(server, POOL).update(first_lane | PENDING | COOLING_DOWN | ON_TRIAL)
     done = run("resume", "api", "--skip-verification")
     assert (done.exit_code, done.stdout.splitlines()[0]) == (
         0,
         "NodePool api is not halted by a failure.",
     )
-    assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | WATCHED
+    assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | ON_TRIAL
 
 
 def test_a_drift_loop_is_removed_and_verifications_continue(server: StandIn, run: Run) -> None:
     annotations_of(server, POOL).update(LOOPING | PENDING)
     done = run("resume", "api")
-    assert "drifted right after its creation, and so did its replacement api-5." in done.stdout
+    assert "NodeClaim api-5, which replaced api-4, drifted right after its creation." in done.stdout
     assert annotations_of(server, POOL) == UNRELATED | PENDING
 
 
 @pytest.mark.parametrize(
     "key",
-    [names.VERIFICATION_FAILED, names.LAST_VERIFIED, names.DRIFT_PROBE, names.VERIFYING, LANE_3],
+    [names.VERIFICATION_FAILED, names.TRIAL, names.DRIFT_PROBE, names.VERIFYING, LANE_3],
 )
 def test_an_invalid_record_is_removed(server: StandIn, run: Run, key: str) -> None:
     annotations_of(server, POOL).update({key: "{"} | PENDING)
     done = run("resume", "api")
     assert done.stdout.startswith(f"NodePool api: The annotation {key} was invalid.\n")
     assert annotations_of(server, POOL) == UNRELATED | PENDING
+
+
+@pytest.mark.parametrize("damaged", ["{", "[]", '{"since":"soon"}', '{"nodes":["a"]}'])
+def test_a_damaged_record_of_the_trial_stops_rotations_until_it_is_removed(
+    server: StandIn, run: Run, damaged: str
+) -> None:
+    complaint = f"annotation {names.TRIAL} is invalid"
+    annotations_of(server, POOL)[names.TRIAL] = damaged
+    assert complaint in " ".join(run("status", "api").stdout.split())
+    assert run("resume", "api").exit_code == 0
+    assert annotations_of(server, POOL) == UNRELATED
+    assert complaint not in " ".join(run("status", "api").stdout.split())
 
 
 def test_a_halt_is_removed_while_the_policy_is_invalid(server: StandIn, run: Run) -> None:
@@ -200,7 +247,7 @@ def test_an_unknown_nodepool_is_an_error(run: Run) -> None:
 
 
 def test_the_waits_after_returns_are_named_and_ended(server: StandIn, run: Run) -> None:
-    annotations_of(server, POOL).update(RETURNED | WATCHED)
+    annotations_of(server, POOL).update(RETURNED | ON_TRIAL)
     preview = json.loads(run("resume", "api", "--dry-run", "-o", "json").stdout)
     assert preview["endedWaits"] == [
         {
@@ -213,7 +260,7 @@ def test_the_waits_after_returns_are_named_and_ended(server: StandIn, run: Run) 
     assert preview["removedAnnotations"] == [names.RETURNS]
     wait, *_ = run("resume", "api").stdout.splitlines()
     assert ("NodeClaim api-6" in wait, "2026-11-29 21:00 UTC. It hung." in wait) == (True, True)
-    assert annotations_of(server, POOL) == UNRELATED | WATCHED
+    assert annotations_of(server, POOL) == UNRELATED | ON_TRIAL
 
 
 def test_an_invalid_record_of_returns_is_removed(server: StandIn, run: Run) -> None:
