@@ -29,7 +29,7 @@ def check_detached_pods(installation: Installation) -> Outcome | None:
             f" -n {installation.namespace} deployment/noderotation-hooks`."
         )
     if not pods:
-        return passed("Each detached Pod belongs to a move or a repair in progress.")
+        return passed("Each detached Pod belongs to a move in progress, or awaits its replacement.")
     return failed(
         "These Pods are detached from their ReplicaSets, so no release replaces them:"
         f" {format_name_list([pod.key for pod in pods], 5)}.",

@@ -90,8 +90,11 @@ HOOK_SERVER_FOR_MOVES: Final = (*_rule("get", "", "pods"), *_rule("create", "", 
 """Needed only if a RotationPolicy has the strategy MoveFirst."""
 HOOK_SERVER_FOR_BUDGETS: Final = _rule("patch", _KARPENTER, "nodepools")
 """Needed only if a RotationPolicy has ``manageBudgets``."""
-HOOK_SERVER_FOR_DETACH: Final = (*_rule("patch", "", "pods"), *_rule("list", "", "resourcequotas"))
-"""Needed only if a RotationPolicy has ``safety.detachPods``."""
+HOOK_SERVER_FOR_DETACH: Final = (
+    *_rule("patch delete", "", "pods"),
+    *_rule("list", "", "resourcequotas"),
+)
+"""Needed if a RotationPolicy has ``safety.detachPods``, and to delete the dead Pods that a PDB keeps."""
 EVICTION_SERVER: Final = (
     *_rule("get", "", "pods nodes persistentvolumeclaims"),
     *_rule("list patch", "", "pods"),
@@ -122,7 +125,7 @@ OPTIONAL: Final = frozenset(
         *_HISTORY,
         *_STARTUP,
         *_WEBHOOK_SCOPE,
-        *_rule("patch", "", "pods"),
+        *_rule("patch delete", "", "pods"),
         *_rule("list", "autoscaling", "horizontalpodautoscalers"),
         *_rule("list", "", "services"),
         *_rule("list", "discovery.k8s.io", "endpointslices"),

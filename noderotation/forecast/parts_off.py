@@ -14,8 +14,8 @@ NO_POOL_PATCHES: Final = TurnedOff(
     "only your own disruption budgets keep Karpenter from draining nodes at any hour",
 )
 NO_POD_PATCHES: Final = TurnedOff(
-    "no permission to patch Pods",
-    "a PDB that allows no eviction blocks its node until the last chance",
+    "no permission to patch or delete Pods",
+    "a PDB that allows no eviction keeps dead Pods, and blocks its node until the last chance",
 )
 NO_DRAIN: Final = TurnedOff(
     "no graceful drain", "a Deployment's only Pod stops before its replacement is Ready"

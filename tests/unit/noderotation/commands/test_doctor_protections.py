@@ -25,7 +25,7 @@ NETWORK = f"/apis/networking.k8s.io/v1/namespaces/{SYSTEM}/networkpolicies"
 RULES, MONITORS = f"{OPERATOR}/prometheusrules", f"{OPERATOR}/servicemonitors"
 PROMETHEUSES = f"{OPERATOR}/prometheuses"
 DENIED = "denied"
-"""The key of the (verb, resource) pairs that no ServiceAccount is allowed."""
+"""The key of what no ServiceAccount is allowed, as (verb, resource) or (verb, resource, namespace)."""
 NIGHTLY = {"timezone": "UTC", "days": ["Mon", "Wed", "Fri"], "start": "02:00", "end": "06:00"}
 ALL_THREE = {("create", "pods"), ("patch", "nodepools"), ("patch", "pods")}
 
@@ -78,7 +78,8 @@ def cluster(server: StandIn) -> Cluster:
     def respond(seen: Seen) -> Reply:
         if seen.path.endswith("/subjectaccessreviews"):
             asked = seen.body["spec"]["resourceAttributes"]
-            is_denied = (asked["verb"], asked["resource"]) in responses[DENIED]
+            scoped = (asked["verb"], asked["resource"], asked["namespace"])
+            is_denied = not responses[DENIED].isdisjoint({scoped[:2], scoped})
             return Reply(201, {"status": {"allowed": not is_denied}})
         found = responses.get(seen.path)
         return status_of(404, "NotFound") if found is None else Reply(200, found)
@@ -122,7 +123,7 @@ def test_declined_permissions_are_named_before_a_policy_exists(run: Run, cluster
     cluster[POLICIES], cluster[DENIED] = {"items": []}, ALL_THREE
     (found,) = results(run, "protections-off")
     assert found["status"] == "warning"
-    for action in ("evict Pods", "patch NodePools", "patch Pods"):
+    for action in ("evict Pods", "patch NodePools", "patch or delete Pods"):
         assert f"no permission to {action}," in found["message"]
     assert found["fix"].count(" -f manifests/permissions/") == 3
 
@@ -138,6 +139,14 @@ def test_permissions_that_a_policy_needs_fail_once_with_both_ways_out(
     assert f"--set {values}`" in found["fix"]
     assert "`strategy: Surge` and `manageBudgets: false`" in found["fix"]
     assert results(run, "protections-off") == []
+
+
+def test_a_missing_permission_to_delete_dead_pods_is_a_warning(run: Run, cluster: Cluster) -> None:
+    cluster[DENIED] = {("delete", "pods", "")}
+    (found,) = results(run, "hook-server-permissions")
+    assert found["status"] == "warning"
+    assert "is not allowed to: delete pods." in found["message"]
+    assert "manifests/permissions/detach-pods.yaml" in found["fix"]
 
 
 def test_a_missing_graceful_drain_is_named(run: Run, cluster: Cluster) -> None:

@@ -65,6 +65,7 @@ def test_every_optional_permission_is_in_the_list() -> None:
     assert {
         *required.HOOK_SERVER,
         *required.HOOK_SERVER_FOR_DRAIN,
+        *required.HOOK_SERVER_FOR_DETACH,
         *required.EVICTION_SERVER,
         *required.METACONTROLLER,
     } >= required.OPTIONAL

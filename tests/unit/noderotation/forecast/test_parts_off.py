@@ -37,7 +37,7 @@ def named(*objects: Object, has_installation: bool = True) -> list[str]:
         (
             names.DETACH_CHECK,
             format_detach_check({ANY_POD: MISSING_PERMISSION}),
-            ["no permission to patch Pods"],
+            ["no permission to patch or delete Pods"],
         ),
     ],
 )
