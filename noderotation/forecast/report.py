@@ -7,8 +7,6 @@ from datetime import UTC, datetime, tzinfo
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.may_move.budgets import deployment_name
-from hooks.rotation.checks.may_move.detach import obstacle_of
 from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.model.codes import Code, Finding, ObjectCode
 from hooks.rotation.model.durations import NEVER, format_human_duration
@@ -260,24 +258,21 @@ def _closing_notes(plan: PoolPlan) -> Iterator[Note]:
 
 
 def _dead_pod_notes(fleet: Fleet, plan: Plan) -> Iterator[Note]:
-    """Yield a note about the PDBs that would keep a repair from evicting dead Pods."""
+    """Yield a note about the PDBs that keep dead Pods if the permission to delete Pods is declined."""
     keeping = set()
     for each in plan.pools:
-        if each.policy is None or not each.policy.repairs_by_day:
+        # One ClusterRole lets noderotation detach and delete Pods, and a policy that detaches needs it.
+        if each.policy is None or not each.policy.repairs_by_day or each.policy.safety.detaches:
             continue
         nodes = (claim.node_name for claim in fleet.claims_of(each.pool.name))
         for pod in (pod for node in nodes for pod in fleet.pods_on(node)):
             near = (pdb for pdb in fleet.pdbs_near((pod,)) if not pdb.always_evicts_unhealthy)
-            own = {pdb.key for pdb in near if pdb_selects_pod(pdb, pod)}
-            # A repair detaches a Deployment's dead Pod instead.
-            is_helped = own and each.policy.safety.detaches and deployment_name(pod)
-            if not is_helped or obstacle_of(fleet, pod):
-                keeping |= own
+            keeping |= {pdb.key for pdb in near if pdb_selects_pod(pdb, pod)}
     if keeping:
         yield Note(
             f"Set unhealthyPodEvictionPolicy: AlwaysAllow in {named('PodDisruptionBudget', keeping)}."
-            " Otherwise, the Pods that a bad image has broken cannot be evicted, and their nodes are"
-            " drained by day."
+            " Otherwise, noderotation can replace the Pods that are dead on a bad image only if it may"
+            " delete Pods (Helm value detachPods.enabled)."
         )
 
 

@@ -8,6 +8,7 @@ from tests.support.forecast.dumps import (
     Object,
     at,
     budget,
+    minimal,
     node,
     ours,
     planned,
@@ -80,8 +81,9 @@ REPAIRS = policy(rotateDrifted=True, drift={"repairOutsideWindows": True})
         (REPAIRS, chart_pdb(2, unhealthyPodEvictionPolicy="AlwaysAllow"), False),
         (REPAIRS, counted(budget("api", 1), 1, 1), False),
         (MOVE_FIRST, chart_pdb(2), False),
+        (minimal(), chart_pdb(2), False),
     ],
-    ids=["default", "always-allow", "other-pdb", "no-repairs"],
+    ids=["default", "always-allow", "other-pdb", "no-repairs", "may-delete"],
 )
 def test_a_pdb_that_would_keep_dead_pods_is_named(
     rules: Object, pdb: Object, *, is_named: bool
