@@ -89,7 +89,7 @@ class RotationRecord:
     times: Times
     policy: str = ""
     reason: str = ""
-    """Why the attempt started (Age, Drift, Requested, Ahead, Repair or Trial), or else why it ended."""
+    """Why the attempt started (Age, Drift, Requested, Ahead; up to 0.8.0 Repair, Trial), or why it ended."""
     message: str = ""
     blocked_by: BlockedBy | None = None
     mode: str = ""
@@ -195,7 +195,7 @@ DEAD_PODS_EVICTED: Final = "DeadPodsEvicted"
 
 @dataclass(frozen=True, slots=True)
 class Incident:
-    """A rotation whose workloads or new node were unhealthy afterwards, a halt, a hold, or a repair."""
+    """A rotation whose workloads or new node were unhealthy afterwards, a halt, a hold, or healing."""
 
     type: str
     """VerificationFailed, Halted, OnHold or DeadPodsEvicted."""

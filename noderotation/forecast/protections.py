@@ -89,7 +89,7 @@ def _drift_protections_off(policy: Policy) -> list[TurnedOff]:
         cost = "an image that fails only under the day's load can reach every node in one night"
         off.append(TurnedOff("no drift.soak", cost))
     if not policy.repairs_outside_windows:
-        cost = "Pods that a bad image has broken stay down until the next window"
+        cost = "Pods that are dead on a bad image stay down until the next window"
         off.append(TurnedOff("drift.repairOutsideWindows: false", cost))
     if policy.drift_deadline is None:
         cost = "a blocked node keeps its old image until it is about to expire"

@@ -74,7 +74,7 @@ def _why_closed(node: ClosedNode) -> str:
         return f"Pods of NodeClaim {node.move} have failed there."
     if node.move is not None:
         return f"It is reserved for the move of NodeClaim {node.move}."
-    if node.for_repair:
+    if node.for_healing:
         return "It is Drifted, and must not get the replacement of a dead Pod."
     if node.is_deleting:
         return "It is being deleted."

@@ -144,8 +144,8 @@ def _unexplained_drift(
     if unblocked(requested.values()) and drifted <= requested.keys():
         drift = [each for each in drift if each.budgets.problem]
     # So do the lines about healing, which replaces dead Pods in spite of the halt.
-    repairing = {each.pool for each in pools if each.safety.halt and each.safety.healing}
-    return [each for each in drift if each.pool.name not in repairing or each.budgets.problem]
+    healing = {each.pool for each in pools if each.safety.halt and each.safety.healing}
+    return [each for each in drift if each.pool.name not in healing or each.budgets.problem]
 
 
 def _detail_parts(pools: Sequence[PoolStatusReport], now: datetime, screen: Screen) -> list[Part]:

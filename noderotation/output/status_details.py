@@ -57,8 +57,8 @@ def background_of(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
 
 
 def _is_reserved(node: ClosedNode) -> bool:
-    """Return whether the Node is closed for a move or a repair, which have their own sentences."""
-    return not node.is_suspect and (node.move is not None or (node.for_repair and not node.faulty))
+    """Return whether the Node is closed for a move or for healing, which have their own sentences."""
+    return not node.is_suspect and (node.move is not None or (node.for_healing and not node.faulty))
 
 
 def _describe_reason(pool: PoolStatusReport) -> Iterator[str]:

@@ -15,7 +15,7 @@ from hooks.rotation.state.closed_nodes import closed_since
 def closed_events(view: View, closed: Mapping[str, Closing]) -> Iterator[EmitEvent]:
     """Yield a NodeClosed Event for each recently closed Node that stays closed."""
     for node in (node for node in view.obs.nodes if node.name in closed):
-        # The Events of a move or a repair explain its taints.
+        # The Events of a move or of healing explain its taints.
         is_explained = node.closed_for is not None or closed[node.name].purpose is Purpose.REPAIR
         since = None if is_explained else closed_since(node)
         claim = view.claim_of(node) if since and view.now - since <= EVENT_REPEAT_PERIOD else None
@@ -23,8 +23,8 @@ def closed_events(view: View, closed: Mapping[str, Closing]) -> Iterator[EmitEve
             purpose = "so that its Jobs can finish before its rotation"
             if closed[node.name].purpose is Purpose.HALT:
                 purpose = (
-                    "because it appears to be faulty. The Node is reopened when the halt ends, unless a"
-                    " repair has evicted a dead Pod from it"
+                    "because it appears to be faulty. The Node is reopened when the halt ends, unless"
+                    " noderotation has evicted a dead Pod from it"
                 )
             note = (
                 f"Node {node.name} is closed to new Pods with the taint {names.CLOSED}:NoSchedule,"

@@ -48,8 +48,8 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
 
 
 def _held_by(pool: Pool, policy: Policy, now: datetime, *, suspended: bool) -> Iterator[HeldBy]:
-    # A halt still blocks the nodes that `rotate --now` and a repair leave out.
-    pool = replace(pool, rotate_now=None, repair=None)
+    # A halt still blocks the nodes that `rotate --now` leaves out.
+    pool = replace(pool, rotate_now=None)
     situation = PoolSituation(
         now, pool, policy, lane=pool.lane(1), suspended=suspended, still_drains=None
     )

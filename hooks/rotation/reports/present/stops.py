@@ -26,7 +26,7 @@ _SETTINGS: Final = {
 }
 """How to undo each setting with which a user stops rotations on purpose."""
 _FAILURES: Final = frozenset({"halted", "repeatedReturns"})
-_BLOCKS_REPAIR: Final = "The faulty nodes cannot be replaced while rotations are stopped."
+_BLOCKS_REPLACEMENT: Final = "The faulty nodes cannot be replaced while rotations are stopped."
 
 
 class Obstacle(NamedTuple):
@@ -64,14 +64,14 @@ def _obstacle(view: View, held: HeldBy) -> Obstacle:
         return Obstacle(
             f"Rotations are paused until {format_time(held.until)}.",
             NextStep(Action.WAIT, f"Wait, or end the pause with `{cancel}`."),
-            NextStep(Action.UNBLOCK, f"{_BLOCKS_REPAIR} End the pause:", cancel),
+            NextStep(Action.UNBLOCK, f"{_BLOCKS_REPLACEMENT} End the pause:", cancel),
         )
     description = f"Rotations wait, because {held.why}."
     if undo := _SETTINGS.get(held.word):
         return Obstacle(
             description,
             NextStep(Action.WAIT, f"Nothing, if that is intended. To continue, {undo}."),
-            NextStep(Action.UNBLOCK, f"{_BLOCKS_REPAIR} To continue, {undo}."),
+            NextStep(Action.UNBLOCK, f"{_BLOCKS_REPLACEMENT} To continue, {undo}."),
         )
     if held.word == "moveNotPermitted":
         description = "noderotation may not move Pods, so each node waits for its last window."
@@ -83,7 +83,7 @@ def _obstacle(view: View, held: HeldBy) -> Obstacle:
 
 def _hold(pool: str, hold: Hold) -> Obstacle:
     remove = f"Remove the query {hold.name!r} from safety.holdWhile until they are gone."
-    override = NextStep(Action.UNBLOCK, f"{_BLOCKS_REPAIR} {remove}")
+    override = NextStep(Action.UNBLOCK, f"{_BLOCKS_REPLACEMENT} {remove}")
     if hold.error:
         text = "Fix the query, or noderotation's access to Prometheus. To test both:"
         step = NextStep(Action.UNBLOCK, text, f"noderotation doctor {pool}")

@@ -119,7 +119,7 @@ class ClosedNode:
     """The name of the NodeClaim whose move keeps the Node closed, or None."""
     is_suspect: bool
     """Whether that move has gone back, because Pods failed on the Node."""
-    for_repair: bool = False
+    for_healing: bool = False
     """Whether the Node is closed because dead Pods are evicted, or have been."""
     is_deleting: bool = False
 
@@ -129,7 +129,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
     jobs = (policy and policy.jobs) or Jobs()
     claims = {claim.node_name: claim.name for claim in obs.claims}
     faulty = faulty_nodes(obs.pool, policy)
-    repaired = {claim.node_name for claim in claims_to_close(obs)}
+    healed = {claim.node_name for claim in claims_to_close(obs)}
     deleting = {claim.node_name for claim in obs.claims if claim.deleting}
     for node in (node for node in obs.nodes if node.closed):
         pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name), obs.now))
@@ -142,7 +142,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
             is_faulty,
             None if node.is_closed_for_repair else node.closed_for,
             obs.pool.returns.suspects(node.name),
-            for_repair=node.is_closed_for_repair or node.name in repaired,
+            for_healing=node.is_closed_for_repair or node.name in healed,
             is_deleting=node.name in deleting,
         )
 

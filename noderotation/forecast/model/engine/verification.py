@@ -60,7 +60,7 @@ class Evidence:
     """When the revision was or will be proven, or None if none of its nodes runs a workload."""
     pending: tuple[PendingVerification, ...] = ()
     moved_pods_blocker: StartBlocker | None = None
-    """Why the Pods that earlier rotations moved allow no drain, or None if they do."""
+    """Why the Pods on the nodes on trial allow no drain, or None if they do."""
     failures: tuple[FailingPod, ...] = ()
     """Those Pods, as far as they fail."""
     soak_starts: SoakStarts = field(default_factory=dict)
@@ -162,7 +162,7 @@ class CanaryPredictor:
                 self._prove(verification.until)
 
     def moved_pods_blocker(self, now: datetime) -> StartBlocker | None:
-        """Return the snapshot's reason to wait for Pods that earlier rotations moved, until it ends."""
+        """Return the snapshot's reason to wait for the Pods on the nodes on trial, until it ends."""
         blocker = self._moved_pods_blocker
         if blocker is None or blocker.until is None or blocker.until <= now:
             return None

@@ -47,9 +47,9 @@ def present_status_of(
         *_late_nodes(status, lives, now),
     ]
     step = present.step
-    # While a failure is being repaired, the forecast assumes that it lasts.
-    is_being_repaired = step.action is Action.WAIT and bool(step.command)
-    if obstacles and not step.needs_a_person and not is_being_repaired:
+    # While noderotation attends to a failure, the forecast assumes that it lasts.
+    is_attended = step.action is Action.WAIT and bool(step.command)
+    if obstacles and not step.needs_a_person and not is_attended:
         step = obstacles[0].step
     stops = (*present.stops, *(each.description for each in obstacles))
     return replace(present, stops=stops, step=step)
