@@ -22,17 +22,16 @@ from hooks.history.retention import Retention, StoredRecord
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.healing import Eviction, Healing
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import (
     Broken,
-    FailedRotations,
     Unrecovered,
-    VerificationRecord,
     Workload,
 )
-from hooks.rotation.model.urgent import Eviction, Repairs
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.writes import EvictDeadPod
 from hooks.rotation.reports.events import event_about
 from hooks.sync.history import HistoryWriter
@@ -277,7 +276,7 @@ def test_a_backlog_of_syncs_keeps_few_copies_of_the_unchanged_nodeclaims() -> No
 
 
 def test_a_stale_request_neither_ends_a_halt_nor_repeats_it() -> None:
-    halted = replace(POOL, failures=FailedRotations(1, at(5), VerificationRecord("api-z", at(0))))
+    halted = replace(POOL, halt=Halt(1, at(5), Trial(at(0)), claim="api-z"))
     ledger = Ledger("api", at(0))
     ledger.observe(seen(10, pool=halted), ())
     store(ledger)
@@ -292,7 +291,7 @@ def test_a_stale_request_neither_ends_a_halt_nor_repeats_it() -> None:
 
 def test_evictions_of_dead_pods_are_one_incident_once_they_happen() -> None:
     evictions = tuple(Eviction(name, Workload("shop", "Deployment", "web"), at(5)) for name in "ab")
-    pool = replace(POOL, repair=Repairs(at(5), at(5), frozenset(), frozenset(), evictions))
+    pool = replace(POOL, repair=Healing(evictions))
     event = event_about(pool, "name", "DeadPodEvicted", "note", at(10))
     write = EvictDeadPod("api", evictions, "a", "shop", "web-1", "uid", at(10), ZERO, event)
     ledger = Ledger("api", at(0))

@@ -8,7 +8,7 @@ import copy
 import json
 import math
 from collections.abc import Callable
-from datetime import datetime, timedelta
+from datetime import datetime
 from itertools import product
 
 import pytest
@@ -16,8 +16,9 @@ from structlog.testing import capture_logs
 
 from hooks import names
 from hooks.prometheus import Prometheus
+from hooks.rotation.model.healing import Eviction, Healing
 from hooks.rotation.model.holds import QueryResult
-from hooks.rotation.model.urgent import Repairs
+from hooks.rotation.model.records import Workload
 from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.steps import way_back
@@ -27,7 +28,7 @@ from tests.support.journeys.mishaps import Fault
 from tests.support.journeys.move_journeys import annotate, crash_mail
 from tests.support.journeys.stopped_moves import COURSES, JudgedMove, before_each_sync
 from tests.support.journeys.way_back import HOLD_WHILE, OLD_NODE, is_protected, time_between
-from tests.support.objects.workloads import app_of, is_ready
+from tests.support.objects.workloads import app_of, is_ready, set_drifted
 from tests.support.rotation.kinds_of_write import EVERY
 
 pytestmark = pytest.mark.long
@@ -199,16 +200,18 @@ def _safety(request: Json) -> Json:
     return safety
 
 
-def _invent_a_repair(request: Json) -> None:
-    since = datetime.fromisoformat(_claim_notes(request)[names.STARTED_AT])
-    old = frozenset({"old"})
-    _pool_notes(request)[names.REPAIR] = to_annotation(
-        Repairs(since, since + timedelta(hours=12), old, old)
-    )
+def _invent_dead_pods(request: Json) -> None:
+    since = _claim_notes(request)[names.STARTED_AT]
+    web = Workload("default", "ReplicaSet", "web")
+    claims = request["related"][names.NODECLAIM_GROUP]
+    for claim in claims.values():
+        set_drifted(claim, since)
+    evictions = tuple(Eviction(name, web, datetime.fromisoformat(since)) for name in claims)
+    _pool_notes(request)[names.REPAIR] = to_annotation(Healing(evictions))
 
 
 FORGERIES: dict[str, Callable[[Json], object]] = {
-    "a repair": _invent_a_repair,
+    "dead Pods": _invent_dead_pods,
     "an abort": lambda request: _pool_notes(request).update({names.ABORT: "old"}),
     "no freeze": lambda request: _pool_notes(request).pop(names.FREEZE, None),
     "no decision": lambda request: _pool_notes(request).pop(names.ACTIVE_ROTATION_STATE, None),

@@ -1,11 +1,13 @@
 """Tests the order in which parallel rotations take drifted nodes."""
 
+from string import ascii_lowercase
 from typing import Any
 
 import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.selection.order import MAX_QUEUE
+from hooks.rotation.trust.trial import MAX_SURVEYED
 from tests.support.api.live import CLAIM
 from tests.support.journeys.mishaps import Journey, Run
 from tests.support.journeys.surroundings import later
@@ -105,8 +107,11 @@ def test_a_drift_that_is_dated_in_the_future_delays_nothing() -> None:
 
 
 def test_a_node_is_read_once_for_the_order() -> None:
-    run = drifted_pool("a", "b", "c")
+    run = drifted_pool(*ascii_lowercase[:25])
+    waiting = {f"list pods node-n{number:02}" for number in range(2, 25)}
     sync(run)
+    assert waiting <= set(run.cluster.reads)
     run.cluster.reads.clear()
     assert sync(run) == ["n00", "n01"]
-    assert "list pods node-n02" not in run.cluster.reads
+    # Before each start, the trial reads its share of the old nodes.
+    assert len(waiting.intersection(run.cluster.reads)) <= MAX_SURVEYED < len(waiting)

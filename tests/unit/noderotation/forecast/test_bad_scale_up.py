@@ -1,13 +1,16 @@
 """What the commands say while a scale-up meets a bad image, and after the good one has been pinned."""
 
 import json
+from datetime import timedelta
 
 import pytest
 
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.trial import Trial
+from hooks.rotation.state.records import to_annotation
 from noderotation.forecast.model.engine import causes
 from tests.support.forecast.drift import said
-from tests.support.forecast.dumps import Object, at, closed, node, ours, pod, policy, pool
+from tests.support.forecast.dumps import NOW, Object, at, closed, node, ours, pod, policy, pool
 from tests.support.forecast.safety import drifted, exhausted, unready
 
 POLICY = policy(strategy="MoveFirst", rotateDrifted=True)
@@ -27,7 +30,8 @@ def scale_up(on_old_node: Object, *on_new_nodes: Object) -> list[Object]:
     for each in on_new_nodes:
         each["metadata"]["creationTimestamp"] = at("-70s")
     nodes = (drifted("old"), launched("new-1"), launched("new-2"))
-    return [POLICY, pool(), *nodes, on_old_node, *on_new_nodes, exhausted("web")]
+    on_trial = pool(marks=ours(trial=to_annotation(Trial(NOW - timedelta(hours=1), outdated=True))))
+    return [POLICY, on_trial, *nodes, on_old_node, *on_new_nodes, exhausted("web")]
 
 
 @pytest.mark.parametrize("words", ["status", "status api", "plan", "plan --next-window"])

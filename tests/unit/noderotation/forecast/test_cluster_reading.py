@@ -267,6 +267,7 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "placeholder",
         "placeholder_rejection",
         "eviction_denial",
+        "deletion_denial",
         "detach_denial",
         "quotas",
         "move_refusals",

@@ -14,8 +14,9 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
-from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord
+from hooks.rotation.model.records import Revision
 from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.trial import Halt, Trial
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Assumptions
 from noderotation.forecast.model.requests.estimate import RequestEstimate, estimate_request
@@ -111,11 +112,7 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
             "will not be replaced: a, b",
         ),
         (
-            _pool(
-                failures=FailedRotations(
-                    1, NOW, VerificationRecord("z", NOW, new=Revision("ami-bad"))
-                )
-            ),
+            _pool(halt=Halt(1, NOW, Trial(NOW, new=Revision("ami-bad")))),
             "The new image is ami-bad",
         ),
         (_pool(expire_after=DAY), "Raise expireAfter"),

@@ -6,7 +6,8 @@ from datetime import timedelta
 import pytest
 
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
-from hooks.rotation.model.records import Revision, VerificationRecord, Watch
+from hooks.rotation.model.records import Revision
+from hooks.rotation.model.trial import Trial
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.state.records import to_annotation
 from tests.support.forecast.advice import (
@@ -125,10 +126,8 @@ def test_a_retired_nodepool_waits_for_the_end_of_the_others_freeze() -> None:
 
 
 def test_a_successor_in_another_nodepool_ends_the_drift_soak() -> None:
-    record = VerificationRecord(
-        "gone", NOW - timedelta(hours=22), (), successor="new-0", pool="new"
-    )
-    own = pool(marks=ours(watched=to_annotation(Watch((record,)))), disruption=NO_DRIFT)
+    trial = Trial(NOW - timedelta(hours=22), nodes=("new-0",), pool="new")
+    own = pool(marks=ours(trial=to_annotation(trial)), disruption=NO_DRIFT)
     rules = choosing({}, rotateDrifted=True, drift={"soak": "20h"})
     plan = planned(rules, own, *map(drifted, nodes(3, "300h")), NEW, *nodes(1, "314h", "new"))
     assert [each["start"] < at("6h") for each in plan["rotations"]] == [True] * 3

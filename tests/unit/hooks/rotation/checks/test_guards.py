@@ -24,7 +24,7 @@ from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.policy import DEFAULT_POLICY, Exclusion
 from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import VerificationRecord
+from hooks.rotation.model.trial import Trial
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.schedule import is_overdue
 from tests.support.objects.lanes import with_lane
@@ -198,7 +198,7 @@ CANARY = Node(name="node-canary", ready=True)
 def test_a_delete_is_refused_if_a_verified_canary_has_failed_since(
     canaries: tuple[Node, ...], why: Reason | None
 ) -> None:
-    pool = replace(POOL, last_verified=VerificationRecord("first", STARTED, successor=CANARY.name))
+    pool = replace(POOL, trial=Trial(STARTED, nodes=(CANARY.name,)))
     live = replace(READY, the_pool=pool, nodes=(*READY.nodes, *canaries))
     assert delete_guard(live, DELETE)[0] is why
 

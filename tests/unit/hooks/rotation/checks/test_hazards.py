@@ -21,9 +21,7 @@ from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import (
     Broken,
-    FailedRotations,
     Unrecovered,
-    VerificationRecord,
     Workload,
 )
 from hooks.rotation.model.selectors import Selector
@@ -101,13 +99,6 @@ def test_a_closed_pdb_blocks_if_the_eviction_api_would_refuse(
     assert reasons(reader) == [Reason.DISRUPTION_NOT_ALLOWED] * blocked
     is_endless = why_drain_cannot_finish(reader, Safety(), claim("old")) is not None
     assert is_endless is (blocked and not member.ready)
-
-
-def test_the_unready_pods_of_a_faulty_node_do_not_block_its_trial() -> None:
-    halted = Pool(
-        "api", failures=FailedRotations(1, NOW, VerificationRecord("gone", NOW), trial="old")
-    )
-    assert reasons(reader_of(UNREADY, pdbs=[CLOSED], pools=[halted])) == []
 
 
 @pytest.mark.parametrize(("requested", "blocked"), [("old", False), ("other", True)])

@@ -16,9 +16,11 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord
+from hooks.rotation.model.records import Revision
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.urgent import UrgentRequest
 from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.reports.held_by import pool_held_by
 from hooks.rotation.reports.invalid_state import report_invalid_annotations
 from hooks.rotation.state.records import to_annotation
@@ -43,8 +45,8 @@ REQUEST = UrgentRequest(NOW - 2 * HOUR, NOW + HOUR, frozenset({"old"}))
 EXPIRED = replace(REQUEST, until=NOW)
 URGENT = replace(POOL, rotate_now=REQUEST)
 GOOD, BAD = Revision("good"), Revision("bad")
-HALT = FailedRotations(1, NOW, VerificationRecord("gone", NOW - 9 * HOUR, old=GOOD, new=BAD))
-HALTED = replace(URGENT, failures=HALT)
+HALT = Halt(1, NOW, Trial(NOW - 9 * HOUR, GOOD, BAD), claim="gone")
+HALTED = replace(URGENT, halt=HALT)
 FAULTY = replace(OLD, revision=BAD, drifted=True)
 
 
@@ -139,7 +141,7 @@ def test_a_request_stays_until_its_nodes_are_gone_or_its_last_rotation_has_ended
             FAULTY,
             False,
         ),
-        (replace(HALTED, failures=replace(HALT, move=replace(HALT.move, old=BAD))), FAULTY, False),
+        (replace(HALTED, halt=replace(HALT, trial=replace(HALT.trial, old=BAD))), FAULTY, False),
     ],
     ids=[
         "faulty",
@@ -178,6 +180,21 @@ def test_a_return_is_not_repeated_during_the_request() -> None:
     failure = FailedWorkload("web", points_to=Cause.WORKLOAD)
     went_back = Return("old", "node-old", NOW - HOUR, ("web",), failures=(failure,))
     assert why_not(with_returns(OLD, went_back)) is Reason.WAITING_AFTER_RETURN
+
+
+def test_a_request_gives_a_lock_a_second_attempt_once_another_node_has_been_rotated() -> None:
+    failure = FailedWorkload("db", may_lack_a_lock=True)
+    lock = Return("old", "node-old", NOW - HOUR, failures=(failure,))
+    pool = replace(URGENT, returns=Returns((lock,)))
+
+    def is_tried_again(each: Pool) -> bool:
+        return Timetable(replace(CLOSED, move_first=True), each, NOW).next_attempt(OLD).until <= NOW
+
+    assert not is_tried_again(pool)
+    proven = with_lane(pool, last_rotation_at=NOW - HOUR / 2)
+    assert is_tried_again(proven)
+    crash = replace(lock, failures=(FailedWorkload("db"),))
+    assert not is_tried_again(replace(proven, returns=Returns((crash,))))
 
 
 def test_returns_that_blame_the_revision_do_not_block_its_rollback() -> None:

@@ -132,6 +132,8 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "due-before",
             "rotate-now",
             "repair",
+            "trial",
+            "has-detached-pods",
             "renewed-before",
             "awaited",
             "moving",

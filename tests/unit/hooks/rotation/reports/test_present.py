@@ -5,35 +5,33 @@ Node ``a`` is the old node with the good image, and Node ``new`` has the bad one
 
 import json
 from dataclasses import replace
-from datetime import timedelta
+from typing import Any
 
 import pytest
 
 from hooks.cluster.events import event_body
 from hooks.protocol.core import parse_pod
 from hooks.rotation.context import View
+from hooks.rotation.model.healing import Healing, KeptPod
 from hooks.rotation.model.moves import FailedWorkload, MoveState, MovingWorkload, Return, Returns
 from hooks.rotation.model.nodes import ABORTED_BY_USER
 from hooks.rotation.model.present import Action, Condition, Present
 from hooks.rotation.model.records import (
     Broken,
-    FailedRotations,
     Revision,
     Unrecovered,
-    VerificationRecord,
-    Watch,
     Workload,
 )
+from hooks.rotation.model.trial import Failure, Halt, Trial
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import affected_workloads
-from hooks.rotation.reports.safety_events import failed_verification_event, halted_event
+from hooks.rotation.reports.safety_events import failed_trial_event, halted_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workload_key
 from noderotation.forecast.model.engine.fleet import Fleet
 from tests.support.forecast.dumps import (
-    KEPT,
     NOW,
     Object,
     at,
@@ -50,7 +48,10 @@ from tests.support.rotation.decisions import refuse
 from tests.support.rotation.early_rotations import observe
 from tests.support.rotation.present import BAD, GOOD, HOUR, ROTATION, WEB, machine
 
-UNCHANGED = replace(ROTATION, new=GOOD)
+TRIAL = Trial(ROTATION.started, GOOD, BAD, ("new",))
+UNCHANGED = replace(TRIAL, new=GOOD)
+HALT = Halt(1, NOW - HOUR, TRIAL, workloads=(WEB,), claim="z", cause="Pod shop/gone reports")
+UNJOINED = Halt(1, NOW - HOUR, replace(TRIAL, nodes=()), Failure.NOT_JOINED)
 RULES = policy(strategy="MoveFirst", safety={"holdWhile": [{"name": "alerts", "query": "ALERTS"}]})
 HOLD = {"name": "alerts", "since": at("-1h"), "at": at("-1h"), "series": "ALERTS{}"}
 CRASH = "CrashLoopBackOff"
@@ -77,10 +78,11 @@ OUTDATED = machine("new", "ami-bad", drifted=True)
 DOWN = web("new", CRASH)
 
 
-def halt(
-    rotation: VerificationRecord = ROTATION, *, node_failed: bool = False, since: timedelta = HOUR
-) -> Object:
-    record = FailedRotations(1, NOW - since, rotation, node_failed, cause="Pod shop/gone reports")
+def halt(trial: Trial = TRIAL, **changes: Any) -> Object:
+    return stored(replace(HALT, trial=trial, **changes))
+
+
+def stored(record: Halt) -> Object:
     return ours(verification_failed=to_annotation(record))
 
 
@@ -107,7 +109,7 @@ def present(marks: Object, *objects: Object, rules: Object = RULES) -> Present:
 
 
 ROTATING = ours(active_rotation="a")
-WATCHED = ours(watched=to_annotation(Watch((replace(ROTATION, workloads=(), hosts=("new",)),))))
+ON_TRIAL = ours(trial=to_annotation(TRIAL))
 BROKEN = ours(unrecovered=to_annotation(Unrecovered((Broken(WEB, "z", NOW - HOUR),))))
 STEPS: dict[str, tuple[Object, list[Object], str]] = {
     "halt": (halt(), [OLD, NEW, DOWN], "Pin the image 'ami-good'"),
@@ -115,12 +117,17 @@ STEPS: dict[str, tuple[Object, list[Object], str]] = {
     "halt, next node is as bad": (halt(), [OLD, machine("c", "ami-bad"), web("c", CRASH)], "Pin"),
     "halt, no pull": (halt(), [OLD, NEW, web("new", "ErrImagePull")], "If the registry is down"),
     "halt, no node has joined": (
-        halt(replace(ROTATION, claim="", workloads=(), successor=""), node_failed=True),
+        stored(UNJOINED),
         [OLD],
         "Pin the image 'ami-good'",
     ),
+    "halt, no node has joined after a good day": (
+        stored(replace(UNJOINED, trial=replace(UNJOINED.trial, loaded=NOW - 2 * HOUR))),
+        [OLD],
+        "first check their subnets",
+    ),
     "halt, pinned in vain": (
-        halt(since=3 * HOUR),
+        halt(at=NOW - 3 * HOUR),
         [PINNED, machine("c", "ami-good"), web("c", CRASH)],
         "Find out why Deployment shop/web fails",
     ),
@@ -149,7 +156,7 @@ STEPS: dict[str, tuple[Object, list[Object], str]] = {
     ),
     "halt, missing tag": (halt(), [OLD, NEW, web("new", "InvalidImageName")], "Find out why"),
     "halt, dead node": (
-        halt(node_failed=True),
+        halt(failure=Failure.NOT_READY),
         [machine("new", "ami-bad", drifted=True, ready=False)],
         "`kubectl delete nodeclaim new`",
     ),
@@ -165,7 +172,7 @@ STEPS: dict[str, tuple[Object, list[Object], str]] = {
     ),
     "halt, no change": (halt(UNCHANGED), [machine("new", "ami-good"), DOWN], "Find out why Deploy"),
     "halt, no change, node failed": (
-        halt(UNCHANGED, node_failed=True),
+        halt(UNCHANGED, failure=Failure.NOT_READY),
         [machine("new", "ami-good"), web("a")],
         "describe node new",
     ),
@@ -209,9 +216,8 @@ STEPS: dict[str, tuple[Object, list[Object], str]] = {
     "return, retry": (ROTATING | went_back(), [moving(), web("a")], "trying the move again"),
     "return, node gone": (went_back(), [NEW, web("new")], "Nothing."),
     "drain": (ours(verifying=to_annotation(ROTATION)), [NEW], "Deployment shop/web is starting"),
-    "broken, no Pod": (BROKEN | WATCHED, [NEW], "`kubectl get events -n shop`"),
-    "late failure": (WATCHED, [OLD, NEW, DOWN], "roll that back"),
-    "late failure, pinned": (WATCHED, [PINNED, OUTDATED, DOWN], ROLLBACK),
+    "broken, no Pod": (BROKEN | ON_TRIAL, [NEW], "`kubectl get events -n shop`"),
+    "late failure": (ON_TRIAL, [OLD, NEW, DOWN], "roll that back"),
     "pause": (ours(freeze=at("1h")), [OLD], "Wait, or end the pause"),
     "invalid pause": (ours(freeze="soon"), [OLD], "describe nodepool api"),
     "pause and hold": (ours(freeze=at("1h"), hold=json.dumps(HOLD)), [OLD], "End the incident"),
@@ -278,14 +284,18 @@ def test_the_status_of_a_halt_names_no_node_or_pod_that_is_gone() -> None:
     assert [each for each in ("Node is new", "shop/gone", "Pin", "resume") if each in text] == []
 
 
-@pytest.mark.parametrize("is_full", [False, True])
-def test_the_status_does_not_say_to_wait_for_a_repair_that_cannot_start(*, is_full: bool) -> None:
-    record = FailedRotations(1, NOW - HOUR, ROTATION, trial="new")
-    halted = pool(marks=ours(verification_failed=to_annotation(record)), limits={"cpu": "8"})
-    halted["status"] = {"resources": {"cpu": "8" if is_full else "1"}}
-    faulty = machine("new", "ami-bad", drifted=True, marks=None if is_full else KEPT)
-    text = run("status", RULES, halted, PINNED, faulty, deployment("web"), DOWN).stdout
-    assert ("Next step: Raise spec.limits" if is_full else "Next step: Remove the Node's") in text
+def test_the_status_names_a_pod_that_is_kept_for_a_missing_permission() -> None:
+    why = "its PodDisruptionBudget refuses the eviction, and noderotation lacks the permission to delete Pods"
+    marks = halt() | ours(
+        repair=to_annotation(Healing(kept=(KeptPod("new", "shop/web-new", why),)))
+    )
+    rules = policy(rotateDrifted=True, drift={"repairOutsideWindows": True})
+    world = (rules, pool(marks=marks), PINNED, OUTDATED, deployment("web"), DOWN)
+    text = run("status", *world).stdout
+    assert why in " ".join(text.split())
+    assert "\n    kubectl delete pod -n shop web-new\n" in text
+    (shown,) = json.loads(run("status --output json", *world).stdout)["pools"]
+    assert shown["brokenNodeClaims"] == ["new"]
 
 
 def test_returns_against_the_image_stop_the_rollout_of_nodes_that_never_expire() -> None:
@@ -303,10 +313,10 @@ def test_returns_against_the_image_stop_the_rollout_of_nodes_that_never_expire()
 
 def test_a_warning_that_exists_already_costs_no_read(monkeypatch: pytest.MonkeyPatch) -> None:
     obs, fleet = observe("0s", RULES, pool(marks=halt()), OLD)
-    assert obs.pool.failures is not None
-    name = halted_event(View(obs, fleet), obs.pool.failures).name
+    assert obs.pool.halt is not None
+    name = halted_event(View(obs, fleet), obs.pool.halt).name
     monkeypatch.delattr(Fleet, "controller")
-    again = halted_event(View(replace(obs, emitted_events={name}), fleet), obs.pool.failures)
+    again = halted_event(View(replace(obs, emitted_events={name}), fleet), obs.pool.halt)
     assert again.name == name
 
 
@@ -353,7 +363,7 @@ def test_the_step_for_a_policy(rules: Object, words: str) -> None:
 
 
 def test_a_quiet_pool_has_no_opening() -> None:
-    assert present(WATCHED, NEW, deployment("web"), web("new")).is_quiet
+    assert present(ON_TRIAL, NEW, deployment("web"), web("new")).is_quiet
     calm = pool(disruption={"consolidationPolicy": "WhenEmpty"})
     assert run("status", RULES, calm, PINNED, web("a")).stdout.startswith("POOL")
 
@@ -376,18 +386,18 @@ def test_a_node_that_expires_before_its_window_is_to_be_rotated_now() -> None:
 
 def test_an_image_stays_text_in_a_command() -> None:
     image = "x; $(reboot)"
-    marks = halt(replace(ROTATION, new=Revision(image)))
+    marks = halt(replace(TRIAL, new=Revision(image)))
     step = present(marks, machine("new", image, drifted=True)).step
     assert step.command == "noderotation rotate api --image 'x; $(reboot)' --now"
 
 
 def test_the_warning_of_a_halt_keeps_its_step_with_250_workloads_and_a_long_cause() -> None:
     others = (Workload("shop", "Deployment", f"service-{n:03}") for n in range(249))
-    marks = halt(replace(ROTATION, workloads=(WEB, *others)))
+    marks = halt(workloads=(WEB, *others))
     world = (RULES, pool(marks=marks), OLD, NEW, deployment("web"), web("new", "x" * 900))
     view = View(*observe("0s", *world))
-    assert view.pool.failures is not None
-    note = event_body(halted_event(view, view.pool.failures))["note"]
+    assert view.pool.halt is not None
+    note = event_body(halted_event(view, view.pool.halt))["note"]
     assert note.startswith(
         "Down now: Deployment shop/web. Not checked: Deployment shop/service-009"
     )
@@ -422,9 +432,6 @@ def test_the_wait_for_a_return_names_the_image_on_which_the_pod_fails(
     assert (image in step.text) == is_named
 
 
-UNJOINED = replace(ROTATION, claim="", workloads=(), successor="")
-
-
 @pytest.mark.parametrize(("since", "down"), [("-1h", [WEB.title]), ("-100h", [])])
 def test_the_pods_that_wait_for_a_node_that_never_joins_are_listed(
     since: str, down: list[str]
@@ -433,12 +440,11 @@ def test_the_pods_that_wait_for_a_node_that_never_joins_are_listed(
     unschedulable = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
     waiting["status"] = {"phase": "Pending", "conditions": [unschedulable]}
     waiting["metadata"]["creationTimestamp"] = at(since)
-    found = present(halt(UNJOINED, node_failed=True), OLD, deployment("web"), waiting)
+    found = present(stored(UNJOINED), OLD, deployment("web"), waiting)
     assert found.titles(Condition.DOWN) == down
     assert found.step.text.startswith("Pin the image")
 
 
 def test_nobody_is_sent_to_the_pods_of_a_node_that_never_joined() -> None:
     obs, _ = observe("0s", RULES, pool())
-    failures = FailedRotations(1, NOW, UNJOINED, node_failed=True)
-    assert "its Pods" not in failed_verification_event(obs.pool, failures, NOW).note
+    assert "its Pods" not in failed_trial_event(obs.pool, UNJOINED, NOW).note

@@ -22,8 +22,9 @@ NOW = datetime(2026, 12, 1, tzinfo=UTC)
 EARLIER = NOW - timedelta(hours=5)
 POLICY = Policy("nightly", Selector(), (Window("UTC", frozenset(range(7)), 120, 180),))
 POOL = Pool("api", expire_after=timedelta(days=30))
-HALTED = replace(POOL, failures=HALT)
-CANARY = replace(HALT.move, canary=True)
+HALTED = replace(POOL, halt=HALT)
+ROTATION = VerificationRecord(HALT.claim, EARLIER, HALT.workloads)
+CANARY = replace(ROTATION, canary=True)
 LOOP = DriftProbe("api-1", EARLIER, looping="api-2")
 
 
@@ -77,7 +78,7 @@ def test_the_message_describes_three_halted_pools_and_names_the_others() -> None
 
 def test_long_names_in_the_annotations_are_cut_to_what_the_crd_accepts() -> None:
     move = replace(CANARY, claim="x" * 40_000)
-    shown = status(with_lane(replace(POOL, failures=replace(HALT, move=move)), verifying=move))
+    shown = status(with_lane(replace(POOL, halt=replace(HALT, claim=move.claim)), verifying=move))
     assert shown.halted is not None
     assert len(shown.halted.message) == MAX_MESSAGE_LENGTH
     assert shown.pools[0].canary == "x" * 253
@@ -86,7 +87,7 @@ def test_long_names_in_the_annotations_are_cut_to_what_the_crd_accepts() -> None
 @pytest.mark.parametrize(
     ("pool", "expected"),
     [
-        (with_lane(POOL, verifying=HALT.move), (Phase.IDLE, 1, None)),
+        (with_lane(POOL, verifying=ROTATION), (Phase.IDLE, 1, None)),
         (with_lane(POOL, verifying=CANARY), (Phase.IDLE, 1, "api-x7k2p")),
         (with_lane(POOL, anchor="api-x7k2p", to_verify=CANARY), (Phase.SURGING, 0, "api-x7k2p")),
         # A verified rotation keeps its record until the cooldown ends.

@@ -11,8 +11,9 @@ from hooks.rotation.checks.may_start.capacity_checks import annotations_have_roo
 from hooks.rotation.model.lane import Mode, lane_key
 from hooks.rotation.model.pods import Controller
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import FailedRotations, Revision
+from hooks.rotation.model.records import Revision
 from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.state.annotations import record_rotation_start, reserve_workloads
 from hooks.rotation.state.records import to_annotation
 from tests.support.objects.world import nodepool
@@ -62,6 +63,12 @@ def test_fifty_lanes_start_only_as_far_as_their_records_fit(
         moves.append(move)
         changes[names.MOVING] = to_annotation(move)
         annotations |= {lane_key(lane, key): text for key, text in changes.items() if text}
-    annotations[names.VERIFICATION_FAILED] = to_annotation(FailedRotations(1, NOW, moves[0]))
+    nodes = tuple(each.successor for each in moves)
+    trial = Trial(NOW, REVISION, REVISION, nodes, moves[0].versions, NOW)
+    halt = Halt(1, NOW, trial, workloads=moves[0].workloads, closed=nodes)
+    annotations |= {
+        names.TRIAL: to_annotation(trial),
+        names.VERIFICATION_FAILED: to_annotation(halt),
+    }
     assert len(moves) >= fewest_lanes
     assert sum(len(key) + len(text) for key, text in annotations.items()) < LIMIT

@@ -12,14 +12,13 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import FailedRotations
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.selection.closing_checks import cache_key
 from hooks.rotation.upkeep.closed_nodes import nodes_to_keep_closed
 from tests.support.rotation.health_objects import NOW, reader_of
-from tests.support.rotation.moved import rotation
 from tests.support.rotation.views import view_of
 
-HALTED = Pool("api", "uid", failures=FailedRotations(1, NOW, rotation(), faulty=("new",)))
+HALTED = Pool("api", "uid", halt=Halt(1, NOW, Trial(NOW, nodes=("new",)), closed=("new",)))
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,4 @@
-"""Only the repair of a bad node needs no window, no cooldown and no place in the queue."""
-
-import json
+"""A bad node may go first in the queue, but its rotation needs a window and a cooldown like any other."""
 
 import pytest
 
@@ -35,11 +33,6 @@ def pod_fails(history: HistoryBuilder) -> None:
     history.put("Pod", "web", metadata=OWNED, spec={"nodeName": "new"}, status={"phase": "Running"})
 
 
-def recorded(history: HistoryBuilder) -> None:
-    repair = {"since": history.stamp(), "until": "2026-01-03T09:00:00Z", "claims": ["new"]}
-    history.annotate("NodePool", POOL, repair=json.dumps(repair))
-
-
 def window_closes(history: HistoryBuilder) -> None:
     spec = history.objects["RotationPolicy", "weekend"]["spec"]
     window = spec["maintenanceWindows"][0] | {"days": ["Wed"]}
@@ -49,12 +42,12 @@ def window_closes(history: HistoryBuilder) -> None:
 
 
 @pytest.mark.parametrize("missing", [None, bad, drifted, pod_fails])
-def test_a_repair_needs_a_bad_drifted_node_on_which_a_pod_has_failed(missing: Step | None) -> None:
+def test_only_a_bad_drifted_node_on_which_a_pod_has_failed_goes_first(missing: Step | None) -> None:
     facts = (step for step in (pod_fails, bad, drifted) if step is not missing)
     obstacles = (older, cools_for("1h"), window_closes, waits)
-    case = Case(history_of(*GOOD, *obstacles, *facts, recorded, next_one), POOL)
+    case = Case(history_of(*GOOD, *obstacles, *facts, next_one), POOL)
     found = [len(check(case)) for check in (inside_the_windows, cooldown_kept, earliest_first)]
-    assert found == [0 if missing is None else 1] * 3
+    assert found == [1, 1, 0 if missing is None else 1]
 
 
 @pytest.mark.parametrize(
@@ -79,22 +72,17 @@ def test_a_pod_must_show_the_symptom_of_its_nodes_fault(
     assert fails_because_of({"metadata": {"annotations": fault}}, pod) is fails
 
 
-@pytest.mark.parametrize("missing", [None, "fault", "drift", "failure"])
-def test_only_pods_that_a_bad_image_has_killed_may_leave_two_nodes_at_once(
-    missing: str | None,
-) -> None:
+def test_not_even_pods_that_a_bad_image_has_killed_may_be_drained_from_two_nodes_at_once() -> None:
     story = Story()
     story.scale("web", 2)
     for name in ("a", "b"):
         story.node(name)
-        story.pod(f"web-{name}", name, ready=missing == "failure")
+        story.pod(f"web-{name}", name, ready=False)
         status = story.objects["Pod", f"web-{name}"]["status"] | {"phase": "Running"}
         story.put("Pod", f"web-{name}", status=status)
-        if missing != "fault":
-            story.put("Node", name, metadata={"annotations": {READY_AFTER: "never"}})
-        if missing != "drift":
-            story.put("NodeClaim", name, status={"nodeName": name} | histories.condition("Drifted"))
+        story.put("Node", name, metadata={"annotations": {READY_AFTER: "never"}})
+        story.put("NodeClaim", name, status={"nodeName": name} | histories.condition("Drifted"))
     for name in ("a", "b"):
         story.annotate("NodeClaim", name, state="draining")
         story.leave("NodeClaim", name)
-    assert len(one_rotation_per_workload(story.case())) == (0 if missing is None else 1)
+    assert len(one_rotation_per_workload(story.case())) == 1

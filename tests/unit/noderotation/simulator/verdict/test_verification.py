@@ -1,7 +1,5 @@
 """Tests the checks that a successor is protected until recovery and cooldown are over, and no longer."""
 
-import json
-
 import pytest
 
 from noderotation.simulator.verdict.lifecycle import marks_go_with_the_anchor
@@ -94,17 +92,6 @@ def test_a_marker_must_not_outlast_the_record() -> None:
     story.annotate("NodePool", POOL, verifying=None)
     story.wait(100)
     assert breaches(story) == ["the marker on Node new of old was still there 100 s after its end"]
-
-
-def test_the_watch_of_a_verified_successor_ends_with_the_recovery_timeout() -> None:
-    story = rotated()
-    story.pod("web-2", "new")
-    story.annotate("NodePool", POOL, last_verified=json.dumps({"claim": "old"}))
-    story.wait(120)
-    release(story)
-    story.wait(900)
-    (breach,) = breaches(story)
-    assert breach.startswith("the last-verified annotation of old was still there")
 
 
 def test_a_successor_that_has_failed_needs_no_protection() -> None:
