@@ -31,6 +31,7 @@ from hooks.rotation.health.verdict import (
 from hooks.rotation.health.versions import is_restarted_since, version_hash
 from hooks.rotation.model.durations import ALWAYS, add_clamped
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
@@ -173,7 +174,8 @@ class Hearing:
         rotation = self._rotation_of(pod, workload)
         terms = self._terms_of(pod, workload, rotation, working)
         verdict = judge(pod, now, terms)
-        if not verdict.is_failing or self._fails_alike(verdict, on_old_nodes, terms):
+        began = self.trial.since if rotation is None else rotation.started
+        if not verdict.is_failing or self._fails_alike(verdict, on_old_nodes, terms, began):
             return None
         short = short_since(self.reader, workload)
         if rotation is None and self._may_be_a_standby(verdict, workload, siblings, short):
@@ -184,7 +186,7 @@ class Hearing:
         )
         # A lost Pod is the node's doing, so no sibling has to show that the workload works.
         works_on_old_node = bool(steady) or failed_on_arrival or verdict.sign is Sign.LOST
-        verdict = self._weighed(verdict, workload, siblings)
+        verdict = self._weighed(verdict, workload, siblings, terms)
         return FailingPod(verdict, workload, works_on_old_node, rotation)
 
     def _has_worked_before(self, pod: Pod, workload: Workload) -> bool:
@@ -192,7 +194,10 @@ class Hearing:
         known = ",".join((self.trial.versions, *(each.versions for each in self.rotations)))
         is_known = version_hash(pod) in known.split(",")
         # The graceful drain moves a Ready Pod with a restart, which changes the template but not the version.
-        return is_known or is_restarted_since(pod, self.trial.since) or self._is_broken(workload)
+        # A later release inherits the restart's annotation, but its Pods are created later.
+        created = pod.created if isinstance(pod.created, datetime) else self.now
+        earliest = max(self.trial.since, add_clamped(created, -self.safety.recovery_timeout))
+        return is_known or is_restarted_since(pod, earliest) or self._is_broken(workload)
 
     def _rotation_of(self, pod: Pod, workload: Workload) -> VerificationRecord | None:
         """Return the recent rotation that has moved the Pod's workload while that was healthy."""
@@ -204,7 +209,9 @@ class Hearing:
                 return record
         return None
 
-    def _weighed(self, verdict: Verdict, workload: Workload, siblings: Sequence[Pod]) -> Verdict:
+    def _weighed(
+        self, verdict: Verdict, workload: Workload, siblings: Sequence[Pod], terms: Terms
+    ) -> Verdict:
         """Return the verdict with the time from which the Pod is a witness, and with what it points to."""
         if verdict.cause is Cause.WORKLOAD:
             return verdict
@@ -213,12 +220,14 @@ class Hearing:
         if awaited_until is not None and verdict.pod.ready and self.now >= awaited_until:
             return replace(verdict, cause=Cause.WORKLOAD)
         verdict = replace(verdict, deadline=max(verdict.deadline, awaited_until or ALWAYS))
+        # Only time tells a node that cannot reach the registry from a registry that is down for a moment.
+        is_cut_off = self.now - verdict.deadline >= terms.timeout
         # The verification gives a moved Pod its time from the drain on, however often it relapses.
         if self._is_broken(workload):
             verdict = replace(verdict, deadline=min(verdict.deadline, self.now))
-        # Only time tells a node that cannot reach the registry from a registry that is down for a moment.
-        is_lasting = self.now - verdict.deadline >= self.safety.recovery_timeout
-        if verdict.sign is Sign.PULL_FAILED and is_lasting and self.trial.changes_revision:
+            # The next drain would follow now, and nothing has started on this node.
+            is_cut_off = is_cut_off or not terms.has_healthy_neighbour
+        if verdict.sign is Sign.PULL_FAILED and is_cut_off and self.trial.changes_revision:
             return replace(verdict, cause=Cause.REVISION)
         if verdict.sign.is_error:
             return verdict
@@ -243,9 +252,15 @@ class Hearing:
             alike = (pod for pod in oldest if (pod.ready and not pod.restarts) is is_ready)
             for node in list(dict.fromkeys(pod.node_name for pod in alike))[:_MAX_OLD_NODES]:
                 claim = claim_of_node(self.reader, self.reader.node(node))
-                if claim is not None and (claim.drifted or claim.revision.is_like(self.trial.old)):
+                if claim is not None and self._is_old(claim):
                     old.add(node)
         return [pod for pod in oldest if pod.node_name in old]
+
+    def _is_old(self, claim: Claim) -> bool:
+        # An edit of the template makes the first nodes of a new image Drifted, but they keep its faults.
+        if self.trial.old.image != claim.revision.image == self.trial.new_image:
+            return False
+        return claim.drifted or claim.revision.is_like(self.trial.old)
 
     def _terms_of(
         self,
@@ -272,15 +287,20 @@ class Hearing:
             changes_revision=self.trial.changes_revision,
         )
 
-    def _fails_alike(self, failed: Verdict, pods: Sequence[Pod], terms: Terms) -> bool:
-        """Return whether a Pod of the workload fails in the same way on an old node."""
+    def _fails_alike(
+        self, failed: Verdict, pods: Sequence[Pod], terms: Terms, began: datetime
+    ) -> bool:
+        """Return whether a Pod of the workload fails in the same way on an old node.
+
+        ``began`` is the start of the rotation that has moved the failed Pod, or else of the trial.
+        """
         on_old_nodes = [judge(pod, self.now, terms) for pod in pods]
         working = {version_hash(each.pod) for each in on_old_nodes if each.is_healthy}
         for other in on_old_nodes:
             if other.sign.is_error:
                 return True
-            # A Pod that had hung before the trial, while others of its version worked, explains nothing.
-            is_telling = other.since >= self.trial.since or version_hash(other.pod) not in working
+            # A Pod that had hung before then, while others of its version worked, explains nothing.
+            is_telling = other.since >= began or version_hash(other.pod) not in working
             # Nor does a Pod that hangs explain a crash.
             if other.is_failing and is_telling and not failed.sign.is_error:
                 return True

@@ -32,7 +32,7 @@ _BENEFIT_OF_THE_DOUBT: Final = timedelta(hours=1)
 
 @dataclass(frozen=True, slots=True)
 class ControlGroup:
-    """The Pods on the oldest Drifted nodes, and the dead ones that a repair has evicted from such nodes."""
+    """The Pods on the oldest Drifted nodes, and the dead ones that healing has evicted from such nodes."""
 
     verdicts: Sequence[Verdict]
     evictions: Sequence[Eviction]

@@ -60,19 +60,12 @@ def failure_of_nodes(
             return Halt(
                 1, now, _trial_of(record), Failure.NOT_READY, record.workloads, record.claim
             )
-    if (
-        trial is None
-        or moving
-        or not is_due
-        or not has_first_node_failed(view.reader, trial, view.now)
-    ):
+    if trial is None or moving or not is_due:
         return None
-    failed = replace(trial, nodes=trial.nodes[:1], versions="")
-    return (
-        Halt(1, now, failed, Failure.NOT_READY)
-        if _is_not_ready(view, trial.nodes[0], trial)
-        else None
-    )
+    has_failed = has_first_node_failed(view.reader, trial, view.now)
+    if has_failed and _is_not_ready(view, trial.nodes[0], trial):
+        return Halt(1, now, replace(trial, nodes=trial.nodes[:1], versions=""), Failure.NOT_READY)
+    return None
 
 
 def _trial_of(record: VerificationRecord) -> Trial:

@@ -36,8 +36,8 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
     halt = view.pool.halt
     trial = view.pool.trial
     broken = _still_broken(view, decision, review)
-    is_halted = halt_of(view.pool, policy) is not None
-    if review.succeeded and policy is not None and not is_halted:
+    in_force = halt_of(view.pool, policy)
+    if review.succeeded and policy is not None and in_force is None:
         # Only a success resets the count. A changed template may have fixed nothing.
         halt = None
         broken = _cleared(broken)
@@ -54,8 +54,8 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
         return upkeep + _store(view, halt, broken, trial)
     if handed_over := halt_to_take_over(view, policy):
         halt = _with_failure(halt, handed_over)
-    elif is_halted and halt is not None:
-        upkeep += review_halt(view, policy, halt)
+    elif in_force is not None:
+        upkeep += review_halt(view, policy, in_force)
     else:
         found = review_trial(view, policy, decision, review, broken)
         trial = found.trial

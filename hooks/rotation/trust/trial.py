@@ -126,6 +126,7 @@ def review_trial(
 def _survey(view: View, hearing: Hearing, stored: Trial | None, turn: int) -> TrialReview:
     nodes = [*hearing.trial.nodes, *share_of(hearing.others, MAX_SURVEYED, turn)]
     failures = _left_to_the_trial(view, hearing.failing_pods(nodes))
+    trial = hearing.trial
     if stored is not None:
         pods = (pod for node in nodes for pod in hearing.reader.pods_on(node))
         failing = list(dict.fromkeys(each.pod.node_name for each in failures))[:_MAX_LISTED]
@@ -136,7 +137,7 @@ def _survey(view: View, hearing: Hearing, stored: Trial | None, turn: int) -> Tr
             versions=_with_versions_on_old_nodes(view, stored.versions, turn),
             loaded=stored.loaded or first_service(pods),
         )
-    trial = replace(hearing.trial, loaded=None if stored is None else stored.loaded)
+        trial = replace(trial, loaded=stored.loaded)
     if failure := _failure_of_pods(view, trial, failures):
         return TrialReview(stored, failure)
     # A broken workload has had its own Warning.
@@ -179,6 +180,7 @@ def _current_trial(
 ) -> tuple[Trial | None, list[Claim]]:
     """Return the trial to store, if there is one, and all its nodes, oldest first."""
     stored = view.pool.trial
+    so_far = stored or Trial(since=NEVER)
     old = _old_claims(view)
     ready = (c for c in view.obs.all_claims if c.initialized and c.node_name and not c.deleting)
     claims = sorted(ready, key=lambda claim: (claim.created, claim.name))
@@ -186,8 +188,8 @@ def _current_trial(
     tests = [each for each in rotations if each.changes_revision]
     starts = [_start_of_rollout(view, old), *(each.started for each in tests)]
     starts += (each.started for each in broken if each.suspect)
-    since = min((*starts, NEVER if stored is None else stored.since))
-    named = {*(each.successor for each in tests), *(stored.nodes if stored else ())}
+    since = min((*starts, so_far.since))
+    named = {*(each.successor for each in tests), *so_far.nodes}
     own = {claim.name for claim in view.obs.claims}
     new = [
         claim
@@ -202,9 +204,7 @@ def _current_trial(
     if stored is None or (new and not any(claim.revision.is_like(stored.new) for claim in new)):
         if min(starts) == NEVER:
             return None, []
-        stored = _new_trial(
-            min(starts), old, new, tests, versions=stored.versions if stored else ""
-        )
+        stored = _new_trial(min(starts), old, new, tests, so_far.versions)
     nodes = tuple(claim.node_name for claim in new if claim.node_name in named)
     pool = next((claim.pool for claim in reversed(new) if claim.name not in own), "")
     return replace(stored, nodes=nodes, pool=pool), new
