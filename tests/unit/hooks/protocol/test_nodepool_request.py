@@ -130,7 +130,7 @@ def test_a_recorded_request_is_read_whole() -> None:
         node_name="kwok-api-cqtm9-swallowbold-11-qbssucbvxk-1169460263",
         hostname="api-cqtm9",
         instance_type="c-4x-amd64-linux",
-        revision=Revision(nodepool_hash="13670899223553331512"),
+        revision=Revision(nodepool_hash="13670899223553331512", hash_version="v3"),
         pool="api",
         expire_after=timedelta(hours=26),
         termination_grace_period=timedelta(minutes=2),

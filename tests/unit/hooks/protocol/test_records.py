@@ -15,26 +15,27 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import (
     DriftProbe,
-    FailedRotations,
     Revision,
     VerificationRecord,
     Workload,
 )
+from hooks.rotation.model.trial import Failure, Halt, Trial
 from hooks.rotation.state.records import to_annotation
 
 AT = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 MINUTE = timedelta(minutes=1)
 SMALLEST = '{"claim":"api-1","started":"2026-11-29T20:00:00Z"}'
-FAILED_ONCE = f'{{"count":1,"at":"2026-11-29T20:00:00Z","move":{SMALLEST}}}'
+SMALLEST_TRIAL = '{"since":"2026-11-29T20:00:00Z"}'
+FAILED_ONCE = f'{{"count":1,"at":"2026-11-29T20:00:00Z","trial":{SMALLEST_TRIAL}}}'
 
-# A later release must still read these texts. Add a text for a new format, and do not change one.
-STORED: dict[str, VerificationRecord | FailedRotations | DriftProbe] = {
+# A later release must still read these texts. A text that is no longer written moves to test_former_records.
+STORED: dict[str, VerificationRecord | Trial | Halt | DriftProbe] = {
     SMALLEST: VerificationRecord("api-1", AT),
     '{"claim":"api-1","started":"2026-11-29T20:00:00Z","workloads":['
     '["shop","Deployment","web",3],["shop","StatefulSet","queue",2,1],'
     '["shop","Cluster","db",3,0,[["cnpg.io/cluster","db"]]],["shop","Rollout","bare",1,0,[]],'
     '["ci","Job","build",1,0,null,true]],'
-    '"old":["ami-1","11","21"],"new":["ami-2"],"successor":"node-2","template":"11","surge":false,'
+    '"old":["ami-1","11","21"],"new":["ami-2"],"successor":"node-2","surge":false,'
     '"canary":true,'
     '"completed":"2026-11-29T20:01:00Z","recovered":"2026-11-29T20:02:00Z"}': VerificationRecord(
         claim="api-1",
@@ -49,7 +50,6 @@ STORED: dict[str, VerificationRecord | FailedRotations | DriftProbe] = {
         old=Revision(image="ami-1", nodepool_hash="11", nodeclass_hash="21"),
         new=Revision(image="ami-2"),
         successor="node-2",
-        template="11",
         surge=False,
         canary=True,
         completed=AT + MINUTE,
@@ -59,18 +59,32 @@ STORED: dict[str, VerificationRecord | FailedRotations | DriftProbe] = {
     '{"claim":"api-1","started":"2026-11-29T20:00:00Z","new":[]}': VerificationRecord(
         "api-1", AT, new=Revision()
     ),
-    '{"claim":"api-1","started":"2026-11-29T20:00:00Z","relapsed":true,"drifted":true}': VerificationRecord(
-        "api-1", AT, relapsed=True, drifted=True
+    SMALLEST_TRIAL: Trial(AT),
+    '{"since":"2026-11-29T20:00:00Z","old":["ami-1","11","21","v3"],"new":["ami-2"],"nodes":["node-2"],'
+    '"versions":"0a1b2c","loaded":"2026-11-29T20:01:00Z","outdated":true,"pool":"spot"}': Trial(
+        since=AT,
+        old=Revision("ami-1", "11", "21", hash_version="v3"),
+        new=Revision("ami-2"),
+        nodes=("node-2",),
+        versions="0a1b2c",
+        loaded=AT + MINUTE,
+        outdated=True,
+        pool="spot",
     ),
-    FAILED_ONCE: FailedRotations(1, AT, VerificationRecord("api-1", AT)),
-    f'{{"count":2,"at":"2026-11-29T20:01:00Z","move":{SMALLEST},"node_failed":true,'
-    '"instance_type":"m7i.large","deadline":"2026-11-29T20:02:00Z"}': FailedRotations(
+    FAILED_ONCE: Halt(1, AT, Trial(AT)),
+    f'{{"count":2,"at":"2026-11-29T20:01:00Z","trial":{SMALLEST_TRIAL},"failure":"NodeNotReady",'
+    '"workloads":[["shop","Deployment","web",3]],"claim":"api-1","cause":"It crashed","worked_for":480,'
+    '"deadline":"2026-11-29T20:02:00Z","closed":["node-2"]}': Halt(
         count=2,
         at=AT + MINUTE,
-        move=VerificationRecord("api-1", AT),
-        node_failed=True,
-        instance_type="m7i.large",
+        trial=Trial(AT),
+        failure=Failure.NOT_READY,
+        workloads=(Workload("shop", "Deployment", "web", ready=3),),
+        claim="api-1",
+        cause="It crashed",
+        worked_for=480,
         deadline=AT + 2 * MINUTE,
+        closed=("node-2",),
     ),
     '{"claim":"api-2","started":"2026-11-29T20:00:00Z"}': DriftProbe("api-2", AT),
     '{"claim":"api-2","started":"2026-11-29T20:00:00Z","template":"11",'
@@ -100,7 +114,7 @@ def test_members_of_a_later_release_are_ignored() -> None:
     )
 
 
-@pytest.mark.parametrize("kind", [VerificationRecord, FailedRotations, DriftProbe])
+@pytest.mark.parametrize("kind", [VerificationRecord, Trial, Halt, DriftProbe])
 @pytest.mark.parametrize(
     "text", ["", " ", "null", "true", "1", "[]", "{}", '"api-1"', SMALLEST[:-1], "[" * 500]
 )
@@ -134,8 +148,29 @@ def test_text_that_is_no_record_is_invalid(kind: Any, text: str) -> None:
 def test_an_invalid_member_makes_the_whole_record_invalid(members: dict[str, object]) -> None:
     move = move_with(**members)
     assert parse_record(VerificationRecord, move) == Malformed(move)
-    failures = FAILED_ONCE.replace(SMALLEST, move)
-    assert parse_record(FailedRotations, failures) == Malformed(failures)
+
+
+@pytest.mark.parametrize(
+    "members",
+    [
+        {"since": None},
+        {"since": "2026-11-29T20:00:00"},
+        {"loaded": "9999-12-31T23:59:59Z"},
+        {"nodes": "node-2"},
+        {"nodes": [2]},
+        {"versions": ["0a1b2c"]},
+        {"old": None},
+        {"outdated": "true"},
+    ],
+    ids=json.dumps,
+)
+def test_an_invalid_member_of_a_trial_makes_it_and_its_halt_invalid(
+    members: dict[str, object],
+) -> None:
+    trial = json.dumps(json.loads(SMALLEST_TRIAL) | members)
+    assert parse_record(Trial, trial) == Malformed(trial)
+    halt = FAILED_ONCE.replace(SMALLEST_TRIAL, trial)
+    assert parse_record(Halt, halt) == Malformed(halt)
 
 
 def pool_with(annotations: dict[str, str]) -> Pool:
@@ -147,7 +182,7 @@ def test_the_records_of_a_node_pool_are_read_in_every_lane() -> None:
         {
             "noderotation.io/verifying": SMALLEST,
             "lane-2.noderotation.io/verifying": move_with(claim="api-2"),
-            "noderotation.io/last-verified": move_with(claim="api-3"),
+            "noderotation.io/trial": SMALLEST_TRIAL,
             "noderotation.io/verification-failed": FAILED_ONCE,
             "noderotation.io/drift-probe": move_with(claim="api-4"),
         }
@@ -157,8 +192,8 @@ def test_the_records_of_a_node_pool_are_read_in_every_lane() -> None:
         VerificationRecord("api-1", AT),
         VerificationRecord("api-2", AT),
     )
-    assert pool.last_verified == VerificationRecord("api-3", AT)
-    assert pool.failures == pool.failures == FailedRotations(1, AT, VerificationRecord("api-1", AT))
+    assert pool.trial == Trial(AT)
+    assert pool.halt == Halt(1, AT, Trial(AT))
     assert pool.drift_probe == DriftProbe("api-4", AT)
     assert pool.invalid_records == ()
 
@@ -168,7 +203,7 @@ def test_the_records_of_a_node_pool_are_read_in_every_lane() -> None:
     [
         names.VERIFYING,
         lane_key(MAX_LANES, names.VERIFYING),
-        names.LAST_VERIFIED,
+        names.TRIAL,
         names.VERIFICATION_FAILED,
         names.DRIFT_PROBE,
     ],
@@ -206,7 +241,7 @@ class RandomRecords:
         return None if self.flag() else self.time()
 
     def revision(self) -> Revision:
-        return Revision(self.text(), self.text(), self.text())
+        return Revision(self.text(), self.text(), self.text(), self.text())
 
     def workload(self) -> Workload:
         labels = tuple((self.text(), self.text()) for _ in range(self._random.randrange(3)))
@@ -228,22 +263,32 @@ class RandomRecords:
             old=self.revision(),
             new=None if self.flag() else self.revision(),
             successor=self.text(),
-            template=self.text(),
             surge=self.flag(),
             canary=self.flag(),
             completed=self.optional_time(),
             recovered=self.optional_time(),
-            relapsed=self.flag(),
-            drifted=self.flag(),
         )
 
-    def failures(self) -> FailedRotations:
-        return FailedRotations(
+    def trial(self) -> Trial:
+        return Trial(
+            since=self.time(),
+            old=self.revision(),
+            new=None if self.flag() else self.revision(),
+            nodes=tuple(self.text() for _ in range(self._random.randrange(3))),
+            versions=self.text(),
+            loaded=self.optional_time(),
+            outdated=self.flag(),
+            pool=self.text(),
+        )
+
+    def halt(self) -> Halt:
+        return Halt(
             count=self.number() + 1,
             at=self.time(),
-            move=self.move(),
-            node_failed=self.flag(),
-            instance_type=self.text(),
+            trial=self.trial(),
+            failure=self._random.choice(list(Failure)),
+            workloads=tuple(self.workload() for _ in range(self._random.randrange(4))),
+            worked_for=self.number(),
             deadline=self.optional_time(),
         )
 
@@ -255,7 +300,8 @@ class RandomRecords:
 def test_every_record_that_is_written_is_read_back_unchanged(seed: int) -> None:
     records = RandomRecords(seed)
     for _ in range(100):
-        move, failures, probe = records.move(), records.failures(), records.probe()
+        move, halt, probe = records.move(), records.halt(), records.probe()
         assert parse_record(VerificationRecord, to_annotation(move)) == move
-        assert parse_record(FailedRotations, to_annotation(failures)) == failures
+        assert parse_record(Trial, to_annotation(halt.trial)) == halt.trial
+        assert parse_record(Halt, to_annotation(halt)) == halt
         assert parse_record(DriftProbe, to_annotation(probe)) == probe

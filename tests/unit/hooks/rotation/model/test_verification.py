@@ -11,21 +11,19 @@ from hooks.rotation.state.records import to_annotation
 
 START = '{"claim":"old","started":"2026-11-29T19:58:00Z",'
 WORKLOADS = '"workloads":[["shop","Deployment","web",3]],'
-NODES = '"old":["ami-good"],"new":["ami-new"],"successor":"new","template":"1","surge":false,'
+NODES = '"old":["ami-good"],"new":["ami-new"],"successor":"new","surge":false,'
 COMPLETED = '"completed":"2026-11-29T19:59:30Z",'
 RECOVERING = (
-    f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"relapsed":true,"drifted":true,"proven":true,'
-    '"outdated":true,"startups":[["Deployment shop/web",600]],"waiting":true,'
-    '"stalled":"Deployment shop/web","versions":"0a1b2c"}'
+    f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"proven":true,'
+    '"outdated":true,"startups":[["Deployment shop/web",600]],"waiting":true,"versions":"0a1b2c"}'
 )
 SOAKING = (
     f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"recovered":"2026-11-29T20:01:00Z",'
-    '"relapsed":true,"drifted":true,"proven":false,"outdated":true,'
-    '"startups":[["Deployment shop/web",600]],"stalled":"Deployment shop/web","versions":"0a1b2c"}'
+    '"proven":false,"outdated":true,"startups":[["Deployment shop/web",600]],"versions":"0a1b2c"}'
 )
-VERIFIED = f'{START}{NODES}{COMPLETED}"drifted":true,"outdated":true}}'
-EXCUSED = f'{START}"unsteady":["0a1b2c"],"slow_anywhere":["3d4e5f"],"pool":"spot"}}'
-VERIFIED_CANARY = f'{START}{NODES}{COMPLETED}"drifted":true,"proven":false,"outdated":true}}'
+VERIFIED = f'{START}{NODES}{COMPLETED}"outdated":true}}'
+EXCUSED = f'{START}"unsteady":["0a1b2c"],"pool":"spot"}}'
+VERIFIED_CANARY = f'{START}{NODES}{COMPLETED}"proven":false,"outdated":true}}'
 
 
 def parsed(text: str) -> VerificationRecord:
@@ -52,8 +50,7 @@ def test_a_phase_is_stored_as_it_was_read(text: str, kind: VerificationPhase) ->
 def test_the_records_above_have_every_field() -> None:
     """The next test then shows whether a verified rotation forgets a new field."""
     of_phases = {*json.loads(RECOVERING), *json.loads(SOAKING), *json.loads(EXCUSED)}
-    # Only the watch stores `hosts`.
-    assert of_phases == {each.name for each in fields(VerificationRecord)} - {"hosts"}
+    assert of_phases == {each.name for each in fields(VerificationRecord)}
 
 
 def test_a_verified_rotation_remembers_only_whether_its_revision_was_unproven() -> None:
