@@ -8,6 +8,7 @@ import pytest
 from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_start.drift_soak import read_soak_starts
 from hooks.rotation.checks.may_start.node_checks import new_revision_has_soaked
+from hooks.rotation.health.versions import version_hashes
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
@@ -15,11 +16,11 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Exclusion, Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import FailedRotations, VerificationRecord
 from hooks.rotation.model.urgent import UrgentRequest
 from tests.support.objects.lanes import with_lane
 from tests.support.rotation.drift_soak import HOUR, POLICY, POOL, SOAK, drifted, node
 from tests.support.rotation.health_objects import NOW, reader_of
+from tests.support.rotation.moved import trial
 from tests.support.rotation.observations import observed
 from tests.support.rotation.repair_objects import stopped
 
@@ -95,7 +96,8 @@ def overdue(*others: Claim, policy: Policy = POLICY, pods: Sequence[Pod] = ()) -
     """Return whether a node that has passed its drift deadline still waits for the soak."""
     old = node("old", 200 * HOUR, "old", drifted=True, drifted_at=NOW - 130 * HOUR)
     policy = replace(policy, drift_deadline=120 * HOUR)
-    obs = observed(NOW, POOL, (policy,), (old, FIRST, *others))
+    record = trial(since=old.drifted_at, versions=version_hashes(pods), loaded=NOW - 42 * HOUR)
+    obs = observed(NOW, replace(POOL, trial=record), (policy,), (old, FIRST, *others))
     starts = read_soak_starts(reader_of(*pods), obs, policy)
     situation = Situation(obs, policy).with_soak_starts(starts)
     return new_revision_has_soaked(situation, old) is not None
@@ -112,9 +114,7 @@ def test_the_drift_deadline_ends_only_a_soak_that_newer_images_have_overtaken() 
     assert overdue(last_night, pods=[stopped("db-0", node="earlier")])
 
 
-def test_a_repair_an_early_rotation_and_only_an_urgent_request_need_no_soak() -> None:
-    halt = FailedRotations(1, NOW, VerificationRecord("gone", NOW), trial="old-0")
-    assert not blocker_of(*drifted(3), FIRST, pool=replace(POOL, failures=halt))
+def test_an_early_rotation_and_only_an_urgent_request_need_no_soak() -> None:
     early = with_lane(POOL, anchor="old-0")
     assert not blocker_of(*drifted(3), FIRST, pool=early, policy=replace(POLICY, rotate_ahead=True))
     assert blocker_of(*drifted(3), FIRST, pool=replace(POOL, due_before=NOW))

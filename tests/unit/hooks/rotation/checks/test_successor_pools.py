@@ -16,8 +16,8 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation, RotationSettings, observe
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import FailedRotations, VerificationRecord, Watch
 from hooks.rotation.model.selectors import Requirement, Selector
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.reports.status import status_of
 from hooks.rotation.successor.merged_pools import merge_pools
 from noderotation.forecast.model.engine.fleet import Fleet
@@ -27,7 +27,7 @@ NOW = datetime(2026, 12, 7, tzinfo=UTC)
 POLICY = Policy("all", Selector(), (), move_first=True, successor_pools=Selector((("to", "yes"),)))
 OWN = Pool("own")
 SPOT = Pool("spot", labels={"to": "yes"}, weight=10)
-HALT = FailedRotations(1, NOW, VerificationRecord("earlier", NOW))
+HALT = Halt(1, NOW, Trial(NOW))
 RETIRED = {"cpu": Fraction(0)}
 
 
@@ -49,7 +49,7 @@ def chosen(own: Pool, *others: Pool, failures: int = 0, pods: tuple[Pod, ...] = 
     ("other", "why"),
     [
         (replace(SPOT, labels={}), "no NodePool has such labels"),
-        (replace(SPOT, failures=HALT), "spot is halted"),
+        (replace(SPOT, halt=HALT), "spot is halted"),
         (replace(SPOT, freeze=NOW + timedelta(hours=1)), "spot is frozen"),
         (replace(SPOT, static=True), "spot has a fixed number of nodes"),
         (replace(SPOT, limits=RETIRED), "spot has a limit of 0"),
@@ -87,8 +87,7 @@ def test_a_nodepool_whose_nodes_do_not_join_is_the_last_resort() -> None:
     assert chosen(replace(OWN, limits=RETIRED), broken) == ["spot"]
 
 
-def test_a_trial_and_a_drain_stay_in_their_nodepool() -> None:
-    assert chosen(replace(OWN, failures=replace(HALT, trial="old")), SPOT) == ["own"]
+def test_a_drain_stays_in_its_nodepool() -> None:
     assert chosen(replace(OWN, move_check="evictions are forbidden"), SPOT) == ["own"]
 
 
@@ -113,9 +112,9 @@ def test_merged_nodepools_allow_what_either_allows() -> None:
     )
 
 
-def test_a_watch_without_a_policy_reads_no_other_nodepool() -> None:
-    watching = replace(OWN, watch=Watch((VerificationRecord("earlier", NOW, pool="spot"),)))
-    assert pools_to_read(seen_by(watching), lambda: (OWN, SPOT)) is None
+def test_a_trial_without_a_policy_reads_no_other_nodepool() -> None:
+    on_trial = replace(OWN, trial=Trial(NOW, pool="spot"))
+    assert pools_to_read(seen_by(on_trial), lambda: (OWN, SPOT)) is None
 
 
 def test_the_policys_sync_gets_the_nodepools_of_both_selectors() -> None:

@@ -1,16 +1,16 @@
-"""Tests when the watch takes a Pod's repeated exit for the doing of a rotation."""
+"""Tests when the trial takes a Pod's repeated exit for the doing of a rotation."""
 
 from dataclasses import replace
 
 import pytest
 
-from hooks.rotation.health.moved_pods import find_failures
+from hooks.rotation.health.trial import Hearing
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Crash
 from hooks.rotation.model.policy import Safety
 from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, reader_of
-from tests.support.rotation.moved import STARTED, moved, rotation, watching
+from tests.support.rotation.moved import STARTED, moved, on_trial, rotation, trial
 
 ROTATING = Lane(anchor="other", to_verify=rotation())
 
@@ -21,8 +21,9 @@ def outcome(lane: Lane, *, restarts: int = 2, ago: int = 1, has_exited: bool = T
     crash = Crash("it crashed", restarts, 40 * MINUTE, at, exited_at=at if has_exited else None)
     pod = moved("db-0", last_crash=crash, restarts=restarts, ready_since=at, created=LAST_WEEK)
     reader = reader_of(pod, wanted={"db": 1}, pools=[Pool("data", "uid", lanes=(lane,))])
-    failures = find_failures(reader, watching(), Safety(), NOW)
-    return "".join("counts" if each.counts_at(NOW) else "awaited" for each in failures)
+    record = trial(since=LAST_WEEK)
+    failures = Hearing(reader, on_trial(record), record, Safety(), NOW).failing_pods(["new"])
+    return "".join("counts" if each.is_witness(NOW) else "awaited" for each in failures)
 
 
 @pytest.mark.parametrize(

@@ -1,11 +1,15 @@
 """Tests from when ``drift.soak`` counts on a node, and how few nodes a sync reads to find that out."""
 
+from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 
 import pytest
 
 from hooks.rotation.checks.may_start.drift_soak import read_soak_starts, rollout_blocker
 from hooks.rotation.health.node_soak import healthy_since
+from hooks.rotation.health.trial import Hearing
+from hooks.rotation.health.versions import version_hashes
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Crash, Pod
@@ -13,14 +17,17 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from tests.support.rotation.drift_soak import POLICY, POOL, SOAK, drifted, node
 from tests.support.rotation.health_objects import MINUTE, NOW, pod, reader_of
+from tests.support.rotation.moved import trial
 from tests.support.rotation.observations import observed
 from tests.support.rotation.repair_objects import HOUR, NEW, OLD, stopped
 
 
-def since(*pods: Pod, error: ReadError | None = None) -> datetime:
+def since(*pods: Pod, loaded: datetime = NEW.created) -> datetime:
+    """Return from when the node ``new`` soaks. The trial has seen db work on an old node."""
     nodes = [Node("old", owner_claim="old")]
-    reader = reader_of(*pods, wanted={"db": len(pods)}, nodes=nodes, claims=[OLD], error=error)
-    return healthy_since(reader, NEW, Safety(), NOW)
+    reader = reader_of(*pods, wanted={"db": len(pods)}, nodes=nodes, claims=[OLD])
+    record = trial(since=NEW.created, versions=version_hashes([pod("db-0")]))
+    return healthy_since(Hearing(reader, POOL, record, Safety(), NOW), NEW, loaded)
 
 
 def ready(created: datetime, ready_since: datetime, crash: Crash | None = None) -> Pod:
@@ -70,16 +77,45 @@ def test_the_soak_counts_from_the_last_trouble_of_the_node(
     assert since(*pods) == expected
 
 
+def test_the_soak_begins_with_the_first_service() -> None:
+    service = ready(NOW - HOUR, NOW - HOUR + MINUTE)
+    assert since(service, loaded=NEVER) == NOW - HOUR
+    assert since(loaded=NEVER) == NEVER
+    assert since(replace(service, controller_kind="Job"), loaded=NEVER) == NEVER
+    assert since(pod("metacontroller-0", "new"), loaded=NEVER) == NEVER
+
+
+def must_wait(
+    pods: Sequence[Pod], loaded: datetime | None = NOW - 2 * SOAK, error: ReadError | None = None
+) -> bool:
+    """Return whether the rollout waits, although nine new nodes are twice as old as the soak."""
+    old = [replace(each, drifted_at=NOW - 3 * SOAK) for each in drifted(3)]
+    new = [node(f"new-{n}", 2 * SOAK) for n in range(9)]
+    record = trial(since=NOW - 3 * SOAK, versions=version_hashes(pods), loaded=loaded)
+    obs = observed(NOW, replace(POOL, trial=record), (POLICY,), (*old, *new))
+    starts = read_soak_starts(reader_of(*pods, error=error), obs, POLICY)
+    return rollout_blocker(obs, SOAK, starts) is not None
+
+
+def down_on(nodes: int) -> list[Pod]:
+    return [stopped(f"app{n}-0", node=f"new-{n}") for n in range(nodes)]
+
+
 def test_a_node_that_cannot_be_checked_has_not_soaked() -> None:
-    assert since(stopped("db-0"), error=ReadError("refused")) == NEVER
+    excused = [replace(each, problem="InvalidImageName") for each in down_on(4)]
+    assert not must_wait(excused)
+    assert must_wait(excused, error=ReadError("refused"))
     with pytest.raises(ReadTimeoutError):
-        since(stopped("db-0"), error=ReadTimeoutError("late"))
+        must_wait(excused, error=ReadTimeoutError("late"))
 
 
 @pytest.mark.parametrize(("down", "waits"), [(0, False), (3, False), (4, True)])
 def test_one_healthy_node_among_the_four_oldest_ends_the_soak(down: int, waits: bool) -> None:
-    new = [node(f"new-{n}", 2 * SOAK) for n in range(9)]
-    pods = [stopped(f"app{n}-0", node=f"new-{n}") for n in range(down)]
-    obs = observed(NOW, POOL, (POLICY,), (*drifted(3), *new))
-    starts = read_soak_starts(reader_of(*pods), obs, POLICY)
-    assert (rollout_blocker(obs, SOAK, starts) is not None) is waits
+    assert must_wait(down_on(down)) is waits
+
+
+@pytest.mark.parametrize(("kind", "waits"), [("StatefulSet", True), ("Job", False)])
+def test_empty_nodes_soak_by_their_age_only_if_the_old_nodes_run_no_service(
+    kind: str, waits: bool
+) -> None:
+    assert must_wait([pod("app-0", "old-0", controller_kind=kind)], loaded=None) is waits

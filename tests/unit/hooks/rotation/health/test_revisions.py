@@ -47,9 +47,18 @@ def test_a_node_that_is_not_ready_proves_nothing() -> None:
     assert proof(WORKING, node_ready=False) is None
 
 
-@pytest.mark.parametrize("part", Revision._fields)
+@pytest.mark.parametrize("part", ["image", "nodepool_hash", "nodeclass_hash"])
 def test_each_part_of_the_revision_must_match(part: str) -> None:
     assert proof(WORKING, host=claim("new", revision=NEW._replace(**{part: "other"}))) is None
+
+
+@pytest.mark.parametrize(("version", "is_like"), [("v4", True), ("v3", False), ("", False)])
+def test_hashes_are_compared_unless_their_versions_are_known_to_differ(
+    version: str, is_like: bool
+) -> None:
+    stored = NEW._replace(hash_version="v3")
+    assert stored.is_like(Revision("ami-new", "2", "2", version)) is is_like
+    assert not stored.is_like(Revision("ami-newer", "1", "1", version))
 
 
 def test_a_drifted_node_proves_nothing() -> None:

@@ -1,4 +1,4 @@
-"""Tests the verdict on nodes that Karpenter has launched by itself. The old nodes are the control group."""
+"""Tests the trial's verdict on nodes that Karpenter has launched. The old nodes are the control group."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -9,16 +9,16 @@ import pytest
 
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.healing import Eviction
 from hooks.rotation.model.moves import MoveState, MovingWorkload
-from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import FailedRotations
-from hooks.rotation.model.urgent import Eviction
+from hooks.rotation.model.trial import Failure, Halt, Trial
+from hooks.rotation.trust.trial import TrialReview, review_trial
 from hooks.rotation.trust.verify.review import Review
-from hooks.rotation.trust.watch import WatchReview, review_watch
 from tests.support.objects.lanes import with_lane
-from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, app, claim
+from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, app, claim, pod
 from tests.support.rotation.moved import NO_REGISTRY, REJECTED
 from tests.support.rotation.repair_objects import (
     BAD,
@@ -53,21 +53,28 @@ def works(*apps: str) -> list[Pod]:
 FAILING = (*works("db"), scaled_up("db-2", "a"), scaled_up("db-3", "b"))
 
 
-def review(pods: Sequence[Pod], claims: Sequence[Claim] = CLAIMS, **world: Any) -> WatchReview:
-    return review_watch(view_of(pods, claims=claims, **world), POLICY, IDLE, Review(), ())
+def review(pods: Sequence[Pod], claims: Sequence[Claim] = CLAIMS, **world: Any) -> TrialReview:
+    return review_trial(view_of(pods, claims=claims, **world), POLICY, IDLE, Review(), ())
 
 
-def halt(pods: Sequence[Pod], **world: Any) -> FailedRotations | None:
-    return review(pods, **world).halt
+def halt(pods: Sequence[Pod], **world: Any) -> Halt | None:
+    return review(pods, **world).failure
 
 
 def test_a_version_that_fails_on_two_new_nodes_and_works_on_an_old_one_halts() -> None:
     found = halt(FAILING)
     assert found is not None
-    assert (found.move.claim, found.move.old, found.move.new) == ("", GOOD, BAD)
+    assert (found.claim, found.trial.old, found.trial.new) == ("", GOOD, BAD)
+    assert (found.count, found.trial.nodes) == (2, ("a", "b"))
     # The halt lasts until the Pods of the scale-up work too.
-    assert [each.ready for each in found.move.workloads] == [4]
-    assert not found.during_soak
+    assert [each.ready for each in found.workloads] == [4]
+    assert not found.worked_for
+
+
+def test_a_replica_that_hung_before_the_failure_need_not_recover_for_the_halt_to_end() -> None:
+    found = halt([*FAILING, pod("db-4", ready=False)])
+    assert found is not None
+    assert [each.ready for each in found.workloads] == [4]
 
 
 def test_two_workloads_on_one_new_node_halt_and_one_is_a_warning() -> None:
@@ -90,16 +97,19 @@ RELEASE = {"app": "db", "controller-revision-hash": "2"}
         ),
         pytest.param(FAILING[1:], id="only the leader is Ready"),
         pytest.param(
-            [*FAILING, *(healthy(f"db-{n}", "a", 16 * MINUTE) for n in (4, 5))],
-            id="as many Pods work there",
-        ),
-        pytest.param(
             [replace(FAILING[0], ready_since=NOW - 9 * HOUR), *FAILING[1:]], id="a slow start"
         ),
     ],
 )
 def test_a_workloads_own_trouble_is_no_witness(pods: Sequence[Pod]) -> None:
-    assert review(pods) == WatchReview(POOL.watch)
+    found = review(pods)
+    assert (found.failure, found.upkeep.events) == (None, ())
+
+
+def test_pods_that_hang_are_only_a_warning_if_as_many_work_on_the_new_nodes() -> None:
+    found = review([*FAILING, *(healthy(f"db-{n}", "a", 16 * MINUTE) for n in (4, 5))])
+    assert found.failure is None
+    assert [each.reason for each in found.upkeep.events] == [Reason.MOVED_PODS_FAILING]
 
 
 @pytest.mark.parametrize(("minutes", "halts"), [(29, False), (30, True)])
@@ -115,18 +125,26 @@ def test_a_workload_that_was_short_before_the_launch_is_no_witness() -> None:
     assert halt(FAILING, controllers=short) is None
 
 
-def test_a_revision_that_has_run_for_a_day_is_not_read() -> None:
+def test_a_revision_that_has_run_for_a_day_is_still_on_trial() -> None:
     proven = claim("proven", NOW - 25 * HOUR, revision=BAD)
-    assert halt(FAILING, claims=(*CLAIMS, proven)) is None
+    assert halt(FAILING, claims=(*CLAIMS, proven))
+
+
+def test_failures_on_different_images_do_not_add_up() -> None:
+    pods = [*works("db", "web"), scaled_up("db-2", "a"), scaled_up("web-2", "b")]
+    overtaken = replace(LAUNCHED[0], drifted=True, drifted_at=NOW - MINUTE)
+    newer = replace(LAUNCHED[1], revision=BAD._replace(image="newer"))
+    assert halt(pods)
+    assert halt(pods, claims=(OLD, overtaken, newer)) is None
 
 
 def test_the_nodes_are_read_once_a_minute() -> None:
     first = view_of(works("db"), claims=CLAIMS)
-    review_watch(first, POLICY, IDLE, Review(), ())
+    review_trial(first, POLICY, IDLE, Review(), ())
     second = View(
         replace(first.obs, examined=first.examined), view_of(FAILING, claims=CLAIMS).reader
     )
-    assert review_watch(second, POLICY, IDLE, Review(), ()).halt is None
+    assert review_trial(second, POLICY, IDLE, Review(), ()).failure is None
 
 
 def test_a_move_judges_its_own_workloads() -> None:
@@ -175,8 +193,14 @@ def test_failures_on_the_old_nodes_excuse_the_new_ones(pods: Sequence[Pod], halt
     assert bool(halt(pods, claims=(OLD, *EARLY))) is halts
 
 
+def test_the_halt_records_that_the_pods_had_worked_because_the_load_may_go() -> None:
+    found = halt(hung(20 * MINUTE), claims=(OLD, *EARLY))
+    assert found is not None
+    assert found.worked_for == (4 * HOUR - 20 * MINUTE).seconds
+
+
 @pytest.mark.parametrize(("ago", "halts"), [(4 * MINUTE, False), (HOUR, True)])
-def test_pods_that_a_repair_has_evicted_from_old_nodes_still_count(
+def test_pods_that_healing_has_evicted_from_old_nodes_still_count(
     ago: timedelta, halts: bool
 ) -> None:
     pool = evicted(*(Eviction("gone", DB._replace(name=name), NOW - ago) for name in "xy"))
@@ -214,4 +238,20 @@ def test_two_nodes_of_a_new_image_that_fail_to_join_halt(
     claims: Sequence[Claim], halts: bool
 ) -> None:
     found = halt((), claims=claims)
-    assert (found is not None and found.has_unjoined_nodes) is halts
+    assert (found is not None and found.failure is Failure.NOT_JOINED) is halts
+
+
+# --- Nodes that turn NotReady. ---
+
+
+@pytest.mark.parametrize(
+    ("failed", "age", "halts"), [("a", 59 * MINUTE, True), ("a", HOUR, False), ("b", MINUTE, False)]
+)
+def test_only_the_first_node_halts_by_turning_not_ready_and_only_in_its_first_hour(
+    failed: str, age: timedelta, halts: bool
+) -> None:
+    claims = (OLD, *(replace(each, created=NOW - age) for each in LAUNCHED))
+    nodes = [Node(name, owner_claim=name, ready=name != failed) for name in "ab"]
+    pool = replace(POOL, trial=Trial(NOW - 2 * HOUR, GOOD, BAD, ("a", "b")))
+    found = halt((), claims=claims, nodes=nodes, pool=pool)
+    assert (found is not None and found.failure is Failure.NOT_READY) is halts

@@ -1,4 +1,4 @@
-"""Tests when a Pod that has not recovered is evidence against a new node."""
+"""Tests when one workload that has not recovered from the drain onto a canary fails the trial."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -6,18 +6,30 @@ from typing import Any
 
 import pytest
 
-from hooks.rotation.health.evidence import got_no_node, witness_of
+from hooks.rotation.health.versions import version_hashes
+from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.pods import Crash, Pod
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
-from tests.support.rotation.health_objects import MINUTE, NOW, claim, pod, reader_of
-from tests.support.rotation.views import view_of
+from hooks.rotation.trust.trial import review_trial
+from hooks.rotation.trust.verify.table import review_verification
+from tests.support.objects.lanes import with_lane
+from tests.support.rotation.health_objects import MINUTE, NOW, claim, pod
+from tests.support.rotation.moved import GOOD, NEW, moved
+from tests.support.rotation.repair_objects import HOUR, POLICY, POOL, view_of
 
-GOOD, NEW = Revision("ami-good"), Revision("ami-new")
+STARTED = NOW - 20 * MINUTE
 DB = Workload("shop", "StatefulSet", "db", 3)
-MOVE = VerificationRecord("gone", NOW - 20 * MINUTE, (DB,), GOOD, NEW, "new")
-CLAIMS = (claim("old", revision=GOOD), claim("early", revision=NEW), claim("later", NOW - MINUTE))
+CANARY = VerificationRecord(
+    "gone", STARTED, (DB,), GOOD, NEW, "new", canary=True, versions=version_hashes([moved("db-0")])
+)
+CLAIMS = (
+    claim("old", revision=GOOD, drifted=True, drifted_at=NOW - 2 * HOUR),
+    claim("early", NOW - HOUR, revision=NEW),
+    claim("new", STARTED, revision=NEW),
+    claim("later", NOW - 16 * MINUTE, revision=NEW),
+)
 
 
 def member(number: int, node: str, version: str = "1", **changes: Any) -> Pod:
@@ -26,9 +38,16 @@ def member(number: int, node: str, version: str = "1", **changes: Any) -> Pod:
     return pod(f"db-{number}", node, **defaults | changes)
 
 
-def is_evidence(*pods: Pod, workload: Workload = DB, claims: Sequence[Claim] = CLAIMS) -> bool:
-    view = view_of(reader_of(*pods, wanted={"db": 3}), *claims)
-    return witness_of(view.reader, view.obs, Safety(), MOVE, workload) is not None
+def is_evidence(
+    *pods: Pod, record: VerificationRecord = CANARY, claims: Sequence[Claim] = CLAIMS
+) -> bool:
+    """Return whether the trial fails in the sync that finds the rotation's workload broken."""
+    pool = with_lane(POOL, verifying=record)
+    view = view_of(pods, pool, claims=claims)
+    review = review_verification(view, POLICY, pool.lanes[0], record)
+    broken = [each for setback in review.setbacks for each in setback.broken]
+    decision = Decision(Step.IDLE, Reason.NO_CANDIDATE)
+    return review_trial(view, POLICY, decision, review, broken).failure is not None
 
 
 @pytest.mark.parametrize(
@@ -55,7 +74,10 @@ def test_a_pod_that_was_failing_before_the_rotation_does_not_count() -> None:
 def test_a_pod_that_never_started_does_not_count_if_other_workloads_run_there(
     phase: str, restarts: int, others_run: bool, expected: bool
 ) -> None:
-    failing = member(0, "new", phase=phase, restarts=restarts)
+    crash = (
+        Crash("init container setup exited with 1", restarts, MINUTE, None) if restarts else None
+    )
+    failing = member(0, "new", phase=phase, restarts=restarts, last_crash=crash)
     assert is_evidence(failing, pod("web-0", "new", ready=others_run)) is expected
 
 
@@ -74,6 +96,11 @@ def test_an_object_that_exists_for_no_node_does_not_count(problem: str, expected
     assert is_evidence(member(0, "new", phase="Pending", problem=problem)) is expected
 
 
+def test_a_failed_pull_does_not_count_yet_if_other_workloads_run_there() -> None:
+    failing = member(0, "new", phase="Pending", problem="ErrImagePull: 403 Forbidden")
+    assert not is_evidence(failing, pod("web-0", "new"))
+
+
 @pytest.mark.parametrize(("version", "expected"), [("1", True), ("2", False)])
 def test_a_version_that_is_ready_nowhere_and_fails_on_an_old_node_does_not_count(
     version: str, expected: bool
@@ -90,13 +117,16 @@ def test_a_workload_whose_moved_pod_fails_on_an_old_node_too_does_not_count() ->
     assert not is_evidence(member(0, "old", ready=True), member(1, "old"), member(2, "new"))
 
 
-@pytest.mark.parametrize("others_run", [True, False])
-def test_a_failure_on_a_node_of_a_third_revision_clears_the_successor_only_if_that_node_works(
-    others_run: bool,
+@pytest.mark.parametrize(("image", "expected"), [("ami-new", True), ("ami-older", False)])
+def test_a_failure_on_a_node_of_a_third_revision_clears_the_successor_only_if_its_image_differs(
+    image: str, expected: bool
 ) -> None:
-    claims = (*CLAIMS, claim("between", revision=Revision("ami-new", "earlier-template")))
-    pods = member(0, "between"), member(1, "new"), pod("web-0", "between", ready=others_run)
-    assert is_evidence(*pods, claims=claims) is not others_run
+    between = claim(
+        "between", NOW - 3 * HOUR, revision=Revision(image, "earlier-template"), drifted=True
+    )
+    assert (
+        is_evidence(member(0, "between"), member(1, "new"), claims=(*CLAIMS, between)) is expected
+    )
 
 
 @pytest.mark.parametrize(("node", "expected"), [("old", False), ("new", True)])
@@ -107,12 +137,6 @@ def test_the_successor_stands_for_a_workload_that_is_too_large_to_list(
     assert is_evidence(*healthy, member(500, node)) is expected
 
 
-def test_a_job_whose_pods_all_fail_on_the_successor_counts() -> None:
-    failed = pod("report-a", "new", ready=False, controller_kind="Job", phase="Failed")
-    assert is_evidence(failed, workload=Workload("shop", "Job", "report", 1, finite=True))
-
-
 @pytest.mark.parametrize("surge", [True, False])
 def test_an_unscheduled_pod_counts_only_if_no_successor_was_ready_first(surge: bool) -> None:
-    reader = reader_of(member(0, ""), wanted={"db": 3})
-    assert got_no_node(reader, replace(MOVE, surge=surge), DB) is not surge
+    assert is_evidence(member(0, ""), record=replace(CANARY, surge=surge)) is not surge

@@ -1,20 +1,20 @@
-"""Tests which of the Pods that earlier rotations moved count against their nodes' revision."""
+"""Tests which of the Pods on the nodes on trial are witnesses against their revision."""
 
 from dataclasses import replace
 from datetime import datetime
+from typing import Any
 
 import pytest
 
-from hooks.rotation.health.moved_pods import find_failures, first_and_last
+from hooks.rotation.health.trial import FailingPod, Hearing, with_successors
 from hooks.rotation.health.versions import has_same_version, version_hashes
 from hooks.rotation.model.images import Image
-from hooks.rotation.model.lane import Lane
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.records import Revision, Workload
-from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, claim, reader_of
+from hooks.rotation.model.records import Revision, VerificationRecord, Workload
+from hooks.rotation.model.trial import Trial
+from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, app, claim, reader_of
 from tests.support.rotation.moved import (
     GOOD,
     NEW,
@@ -22,9 +22,10 @@ from tests.support.rotation.moved import (
     STARTED,
     crashed,
     moved,
+    on_trial,
     rotation,
     stuck,
-    watching,
+    trial,
 )
 
 HEALTHY = moved("other-0")
@@ -33,24 +34,40 @@ REVISIONS |= {"other-architecture": Revision("ami-new-arm"), "older": Revision("
 DRIFTED = {"old", "older", "like-new"}
 
 
-def verdict(*pods: Pod, pool: Pool | None = None) -> str:
-    """Return what the only failure among the Pods means for the NodePool."""
+DB = Workload("shop", "StatefulSet", "db", 3)
+TRIAL = trial()
+
+
+def failures_among(
+    *pods: Pod,
+    record: Trial = TRIAL,
+    recent: VerificationRecord | None = None,
+    db: int | Controller = 3,
+) -> list[FailingPod]:
+    """Return the failures on the nodes of the trial. The ``recent`` rotation has just moved its Pods."""
     reader = reader_of(
         *pods,
-        wanted={"db": 3},
+        wanted={"db": db},
         nodes=[Node(name, owner_claim=name) for name in REVISIONS],
         claims=[
             claim(name, revision=revision, drifted=name in DRIFTED)
             for name, revision in REVISIONS.items()
         ],
     )
-    failures = find_failures(reader, pool or watching(), Safety(), NOW)
+    rotations = () if recent is None else (recent,)
+    hearing = Hearing(reader, on_trial(record), record, Safety(), NOW, rotations, controls=("old",))
+    return hearing.failing_pods(record.nodes)
+
+
+def verdict(*pods: Pod, **world: Any) -> str:
+    """Return what the only failure among the Pods means for the NodePool."""
+    failures = failures_among(*pods, **world)
     if not failures:
         return "healthy"
     (failure,) = failures
     if failure.verdict.deadline > NOW:
         return "too early"
-    return "counts" if failure.counts_at(NOW) else "unexplained"
+    return "counts" if failure.is_witness(NOW) else "unexplained"
 
 
 @pytest.mark.parametrize(
@@ -78,9 +95,6 @@ def verdict(*pods: Pod, pool: Pool | None = None) -> str:
         (stuck("db-0", "ErrImagePull: db:1: not found"), "healthy"),
         (stuck("db-0", 'CreateContainerConfigError: secret "db" not found'), "healthy"),
         (stuck("db-0", "CreateContainerConfigError: couldn't find key a in Secret"), "healthy"),
-        (stuck("db-0", NO_REGISTRY), "unexplained"),
-        (stuck("db-0", "ErrImagePull: unexpected status: 503 Service Unavailable"), "unexplained"),
-        (stuck("db-0", 'ImagePullBackOff: Back-off pulling image "db:1"'), "unexplained"),
         (stuck("db-0", "ContainerCreating"), "unexplained"),
         (moved("db-0", ready=False, phase="Failed"), "counts"),
         (moved("db-0", ready=False, phase="Failed", ready_since=NOW - MINUTE), "too early"),
@@ -106,16 +120,62 @@ def test_a_pod_beside_a_healthy_workload_on_a_new_image(pod: Pod, expected: str)
     assert verdict(pod, HEALTHY) == expected
 
 
+@pytest.mark.parametrize(
+    "problem",
+    [
+        NO_REGISTRY,
+        "ErrImagePull: unexpected status: 503 Service Unavailable",
+        'ImagePullBackOff: Back-off pulling image "db:1"',
+    ],
+)
+def test_a_failed_pull_counts_after_twice_the_time_and_only_against_a_changed_revision(
+    problem: str,
+) -> None:
+    assert verdict(stuck("db-0", problem, created=NOW - 29 * MINUTE), HEALTHY) == "unexplained"
+    lasting = stuck("db-0", problem, created=NOW - 30 * MINUTE)
+    assert verdict(lasting, HEALTHY) == "counts"
+    assert verdict(lasting, HEALTHY, record=trial(new=GOOD)) == "unexplained"
+
+
+@pytest.mark.parametrize(
+    ("job", "expected"),
+    [
+        (stuck("report-a"), "counts"),
+        (stuck("report-a", restarts=1), "healthy"),
+        (stuck("report-a", "CreateContainerConfigError: the image runs as root"), "healthy"),
+        (stuck("report-a", NO_REGISTRY), "healthy"),
+        (crashed("report-a"), "healthy"),
+        (moved("report-a", ready=False, phase="Failed"), "healthy"),
+    ],
+)
+def test_a_jobs_pod_counts_only_if_the_runtime_refuses_to_start_it(job: Pod, expected: str) -> None:
+    assert verdict(replace(job, controller_kind="Job")) == expected
+
+
+def test_all_lost_pods_of_a_node_count_as_one() -> None:
+    lost = (moved(name, ready=False, phase="Failed") for name in ("db-0", "web-0"))
+    assert verdict(*lost) == "counts"
+
+
+def test_a_failure_from_before_the_trial_does_not_count() -> None:
+    assert verdict(stuck("db-0"), record=trial(since=NOW - 25 * MINUTE)) == "healthy"
+
+
+def test_a_pod_that_hangs_while_its_predecessor_stops_may_lack_a_lock() -> None:
+    stopping = moved("db-1", "old", deleting=True, ends_by=NOW + MINUTE)
+    assert verdict(moved("db-0", ready=False), stopping) == "unexplained"
+
+
 @pytest.mark.parametrize(("others", "expected"), [((), "counts"), ((HEALTHY,), "unexplained")])
 def test_an_unchanged_revision_is_blamed_only_if_nothing_runs_there(
     others: tuple[Pod, ...], expected: str
 ) -> None:
-    assert verdict(stuck("db-0"), *others, pool=watching(rotation(new=GOOD))) == expected
+    assert verdict(stuck("db-0"), *others, record=trial(new=GOOD)) == expected
 
 
 def test_a_slow_starter_gets_twice_its_last_start() -> None:
-    pool = watching(rotation(startups=(("StatefulSet shop/db", 25 * 60),)))
-    assert verdict(moved("db-0", ready=False), pool=pool) == "healthy"
+    recent = rotation(workloads=(DB,), startups=(("StatefulSet shop/db", 25 * 60),))
+    assert verdict(moved("db-0", ready=False), recent=recent) == "healthy"
 
 
 @pytest.mark.parametrize(
@@ -151,38 +211,65 @@ def test_an_unready_pod_is_explained_by_an_old_one_however_many_new_ones_are_unr
     ("node", "expected"), [("old", "healthy"), ("other-architecture", "counts")]
 )
 def test_only_drift_shows_an_old_node_if_the_hashes_are_unchanged(node: str, expected: str) -> None:
-    pool = watching(rotation(old=NEW, outdated=True))
-    assert verdict(crashed("db-0"), crashed("db-1", node), pool=pool) == expected
+    record = trial(old=NEW, outdated=True)
+    assert verdict(crashed("db-0"), crashed("db-1", node), record=record) == expected
 
 
-def test_a_node_reports_each_workload_once_and_only_a_few() -> None:
-    pods = [stuck(f"{app}-{number}") for app in "abcde" for number in range(2)]
-    pool = watching(rotation(versions=version_hashes(pods)))
-    failures = find_failures(reader_of(*pods), pool, Safety(), NOW)
-    assert [failure.pod.name for failure in failures] == ["a-0", "b-0", "c-0"]
+def test_a_drifted_node_with_the_new_image_is_old_if_only_the_template_is_on_trial() -> None:
+    record = trial(old=NEW._replace(nodepool_hash="first-template"))
+    assert verdict(crashed("db-0"), crashed("db-1", "like-new"), record=record) == "healthy"
 
 
-@pytest.mark.parametrize(
-    ("unready", "expected"), [(0, "unexplained"), (3, "unexplained"), (4, "healthy")]
-)
-def test_a_drain_in_progress_is_examined_for_the_workloads_that_were_healthy(
+def test_the_controls_show_that_a_very_large_workload_works_on_old_nodes() -> None:
+    others = (moved(f"db-{n}", "old", created=LAST_WEEK) for n in range(500))
+    (failure,) = failures_among(crashed("db-a"), *others, db=Controller(app("db"), 501, ready=500))
+    assert failure.works_on_old_node
+
+
+def test_a_few_pods_of_the_workloads_that_have_failed_last_are_examined() -> None:
+    pods = [
+        stuck(f"app{age}-{number}", created=NOW - (age + 20) * MINUTE)
+        for age in range(12)
+        for number in range(6)
+    ]
+    failures = failures_among(*pods, record=trial(versions=version_hashes(pods)))
+    expected = [f"app{age}-{number}" for age in range(10) for number in range(5)]
+    assert [failure.pod.name for failure in failures] == expected
+
+
+@pytest.mark.parametrize(("unready", "expected"), [(0, "counts"), (3, "counts"), (4, "healthy")])
+def test_a_workload_that_has_long_lacked_pods_counts_only_if_most_were_ready_before_the_drain(
     unready: int, expected: str
 ) -> None:
-    move = rotation(hosts=(), workloads=(Workload("shop", "StatefulSet", "db", 9, unready),))
-    pool = Pool("api", lanes=(Lane(anchor=move.claim, delete_decided=True, to_verify=move),))
-    assert verdict(stuck("db-0", NO_REGISTRY), pool=pool) == expected
+    recent = rotation(workloads=(DB._replace(ready=9, unready=unready),))
+    db = Controller(app("db"), 9 + unready, unavailable_since=LAST_WEEK)
+    assert verdict(moved("db-0", ready=False), recent=recent, db=db) == expected
 
 
-def test_the_first_two_and_the_last_three_rotations_are_watched() -> None:
-    rotations = [rotation(str(number)) for number in range(9)]
-    assert [each.successor for each in first_and_last(rotations)] == list("01678")
-    assert first_and_last(rotations[:3]) == rotations[:3]
+def test_a_failed_pod_that_a_user_has_deleted_does_not_excuse_its_replacement() -> None:
+    db = Controller(app("db"), 1, unavailable_since=STARTED)
+    assert verdict(stuck("db-0", created=NOW - 16 * MINUTE), db=db) == "counts"
+
+
+def test_the_successors_of_the_first_two_and_the_last_three_recent_rotations_are_on_trial() -> None:
+    rotations = [rotation(str(number), workloads=(DB,)) for number in range(9)]
+    assert with_successors(None, rotations) == Trial(STARTED, GOOD, NEW, tuple("01678"))
+    assert with_successors(TRIAL, rotations[:3]) == trial("new", "0", "1", "2")
+    assert with_successors(None, [each.verified() for each in rotations]) is None
 
 
 @pytest.mark.parametrize(("minutes", "expected"), [(1, True), (-1, False)])
 def test_a_restart_by_the_graceful_drain_is_no_new_version(minutes: int, expected: bool) -> None:
     restarted = moved("db-0", version="2", rollout_restart=STARTED + minutes * MINUTE)
     assert has_same_version(restarted, rotation()) is expected
+
+
+@pytest.mark.parametrize(("minutes", "expected"), [(0, "counts"), (20, "healthy")])
+def test_a_later_release_inherits_the_restarts_annotation_and_does_not_count(
+    minutes: int, expected: str
+) -> None:
+    pod = stuck("db-0", version="2", rollout_restart=STARTED, created=STARTED + minutes * MINUTE)
+    assert verdict(pod) == expected
 
 
 @pytest.mark.parametrize(("image", "expected"), [("db:1", True), ("db:2", False)])
