@@ -4,7 +4,7 @@
 revision.** The verdict depends only on the Pod, the time, and the :class:`Terms` that the caller knows.
 
 For example, a new Pod runs without an error, but is not Ready. It is starting for ``recoveryTimeout``, and
-then fails because of the revision. Had it reported a missing Secret, it would fail at once, for its own fault.
+then fails because of the revision. With a missing Secret, it would fail at once, for its own fault.
 
 What the verdict is for a Pod that:
 
