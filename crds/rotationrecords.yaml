@@ -117,9 +117,9 @@ spec:
                   type: string
                   maxLength: 253
                   description: >-
-                    Why the attempt started: Age, Drift, Requested, RequestedNow, Ahead, Repair or Trial.
-                    A Trial is a repair during a halt. Without an
-                    attempt, why the node was deleted, such as Underutilized.
+                    Why the attempt started: Age, Drift, Requested, RequestedNow or Ahead. Records of version 0.8.0
+                    and earlier can also have Repair or Trial. Without an attempt, why the node was deleted, such
+                    as Underutilized.
                 message:
                   type: string
                   maxLength: 1024
