@@ -3,9 +3,9 @@
 from datetime import timedelta
 
 import pytest
-from hooks.rotation.trust.repair import review
 
 from hooks import names
+from hooks.rotation.healing import review
 from hooks.rotation.upkeep import held_nodes
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import annotations_of, labels_of, name_of

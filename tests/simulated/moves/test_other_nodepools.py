@@ -189,7 +189,7 @@ def test_the_watch_reads_nothing_between_the_windows() -> None:
     cluster = replace(ANY_POOL, arrivals=(*apps(2), one_node), duration=20 * HOUR)
     run = playing.play(cluster, make_stage=CountingStage)
     assert pools_at_the_end(run) == [SPOT, POOL]
-    assert any(names.WATCHED in annotations_of(each) for each in at_the_end(run, "NodePool"))
+    assert any(names.TRIAL in annotations_of(each) for each in at_the_end(run, "NodePool"))
     assert max(calls) <= MONDAY + 5 * HOUR
 
 
