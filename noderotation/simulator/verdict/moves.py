@@ -13,6 +13,7 @@ from noderotation.simulator.verdict.history import Moment, Object
 from noderotation.simulator.verdict.policies import specs_over
 from noderotation.simulator.verdict.queries import (
     CLOSED,
+    DETACHED,
     DO_NOT_DISRUPT,
     MOVE,
     MOVE_IN_WINDOW,
@@ -86,11 +87,13 @@ def replaced_before_the_delete(case: Case) -> list[str]:
     for moment, move, before in _during_moves(case):
         moved = left.setdefault(move.anchored.revision, set())
         workload = workload_of(moment.change.object)
-        if workload and is_sent_away(moment):
+        if workload and (is_sent_away(moment) or label(moment.change.object, DETACHED)):
             if moment.change.object["spec"].get("nodeName") == move.node:
                 moved.add(workload)
         elif moment.change is move.deleted and begins_our_drain(case, moment):
-            ready = _ready_pods(moment.world)
+            # The drain evicts a detached Pod, and nothing replaces it.
+            pods = (pod for pod in moment.world["Pod"].values() if not label(pod, DETACHED))
+            ready = Counter(workload_of(pod) for pod in pods if is_ready(pod))
             found += [
                 f"{move.claim} was deleted although {each.kind} {each.name} had not recovered"
                 for each in sorted(moved)

@@ -26,7 +26,7 @@ from noderotation.simulator.verdict.queries import (
     of_pool,
     verifications,
 )
-from noderotation.simulator.verdict.repairs import repairs
+from noderotation.simulator.verdict.repairs import rotations_of_bad_nodes
 from noderotation.simulator.verdict.rotations import Rotation, successions
 from noderotation.simulator.verdict.times import SLACK
 from noderotation.simulator.verdict.workloads import workloads_on
@@ -37,13 +37,10 @@ may remember for a minute that one was not."""
 
 
 def cooldown_kept(case: Case) -> list[str]:
-    """Check that a lane starts its next rotation only after the policy's cooldownAfter, or for a repair."""
+    """Check that a lane starts its next rotation only after the policy's cooldownAfter."""
     found: list[str] = []
     pauses = dict(_pauses(case))
-    repairing = repairs(case)
     for earlier, later in successions(case.rotations):
-        if (later.anchored.revision, later.claim) in repairing:
-            continue
         pause = pauses.get(later.anchored.revision)
         if earlier.cleared is None or earlier.gone is None or pause is None:
             continue
@@ -59,12 +56,12 @@ def earliest_first(case: Case) -> list[str]:
 
     A NodeClaim may be skipped if it has no Node, is not Ready, is being deleted, has the state of another
     rotation, runs a Job, or has a user's do-not-disrupt, now or within the last :data:`SETTLED` seconds. It
-    may also be skipped while it waits for a workload, for the repair of a bad node, or in favour of a drifted
+    may also be skipped while it waits for a workload, in favour of a bad node, or in favour of a drifted
     NodeClaim if it has not drifted itself. Parallel rotations that start only for drift have no fixed order.
     """
     found: list[str] = []
     begun = {one.anchored.revision: one for one in case.rotations}
-    repairing = repairs(case)
+    of_bad_nodes = rotations_of_bad_nodes(case)
     fit_since: dict[str, float] = {}
     holds: list[tuple[Rotation, set[str]]] = []
     for moment in case.moments():
@@ -77,7 +74,7 @@ def earliest_first(case: Case) -> list[str]:
             settled = [name for name, since in fit_since.items() if change.at - since >= SETTLED]
             for_drift = annotation(change.object, lane_key(rotation.lane, FOR_DRIFT))
             unordered = for_drift == rotation.claim and parallelism(world, case.pool) > 1
-            if (change.revision, rotation.claim) not in repairing and not unordered:
+            if (change.revision, rotation.claim) not in of_bad_nodes and not unordered:
                 held = _held(case, moment, rotation.lane, holds)
                 found += _passed_over(case, world, rotation.claim, settled, held)
             holds.append((rotation, workloads_on(world, rotation.node) | {rotation.claim}))

@@ -25,7 +25,6 @@ MOVE_IN_WINDOW = f"{PREFIX}move-in-window"
 STATE = f"{PREFIX}state"
 SURGE_CLAIM = f"{PREFIX}surge-claim"
 VERIFYING = f"{PREFIX}verifying"
-LAST_VERIFIED = f"{PREFIX}last-verified"
 VERIFICATION_FAILED = f"{PREFIX}verification-failed"
 UNRECOVERED = f"{PREFIX}unrecovered"
 WAITING = f"{PREFIX}waiting"
@@ -33,6 +32,7 @@ CLOSED = f"{PREFIX}closed"
 MOVE = f"{PREFIX}move"
 RETURNS = f"{PREFIX}returns"
 REPAIR = f"{PREFIX}repair"
+DETACHED = f"{PREFIX}detached"
 HELD = f"{PREFIX}held"
 _OF_A_HELD_NODE = frozenset({HELD, DO_NOT_DISRUPT_OWNED})
 """The marks that keep Karpenter away from a Drifted Node, if its NodePool's manifest lists the budgets."""
@@ -54,8 +54,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}health-unknown",
         f"{PREFIX}managed-budgets",
         VERIFYING,
-        LAST_VERIFIED,
-        f"{PREFIX}watched",
+        f"{PREFIX}trial",
         VERIFICATION_FAILED,
         UNRECOVERED,
         f"{PREFIX}drift-probe",
@@ -66,6 +65,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}ahead-until",
         f"{PREFIX}move-check",
         f"{PREFIX}detach-check",
+        f"{PREFIX}has-detached-pods",
         f"{PREFIX}slow-anywhere",
         RETURNS,
         REPAIR,
@@ -73,7 +73,7 @@ STAYS_ON_THE_POOL = frozenset(
 )
 """The annotations that outlast a rotation: those that a user wrote, and those that later checks need.
 
-:mod:`.verification` verifies that ``verifying`` and ``last-verified`` are removed in time.
+:mod:`.verification` verifies that ``verifying`` is removed in time.
 """
 _OURS = re.compile(r"(?:lane-([0-9]{1,4})\.)?(noderotation\.io/.*)")
 type World = Mapping[str, Objects]
@@ -357,7 +357,7 @@ def other_remains(world: World, pool: str) -> list[str]:
     # A halt keeps its faulty Nodes closed for as long as it lasts.
     halt = record_in(annotation(world["NodePool"].get(("", pool)), VERIFICATION_FAILED))
     names = (node["metadata"]["name"] for node in closed)
-    found += [f"{CLOSED} on Node {name}" for name in names if name not in halt.get("faulty", ())]
+    found += [f"{CLOSED} on Node {name}" for name in names if name not in halt.get("closed", ())]
     own = (f"noderotation-surge-{pool}-", f"{PRE_PULL}{pool}-")
     return found + [f"Pod {name}" for _, name in world["Pod"] if name.startswith(own)]
 

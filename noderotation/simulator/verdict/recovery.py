@@ -11,6 +11,7 @@ from noderotation.simulator.verdict.capacity import has_to_leave
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment, Object
 from noderotation.simulator.verdict.queries import (
+    DETACHED,
     STATE,
     World,
     annotation,
@@ -40,8 +41,10 @@ class Drain:
 
 
 def workload_of(pod: Object) -> Workload | None:
-    """Return the Pod's controller, or None if the Pod has none."""
+    """Return the Pod's controller, or None if it has none. A detached Pod still serves its Deployment."""
     owners = pod["metadata"].get("ownerReferences", ())
+    if label(pod, DETACHED):
+        owners = [one | {"controller": True} for one in owners if one["kind"] == "Deployment"]
     owner = next((one for one in owners if one.get("controller")), None)
     if owner is None:
         return None

@@ -1,12 +1,19 @@
-"""Recognizes the rotations that repair a bad node. They need no window and no cooldown, and go first.
+"""Recognizes the Pods that a bad node has killed. Healing removes them, and their node is rotated first.
 
-noderotation records its repairs on the NodePool, but a check must not take its word for them. This module
+noderotation records its healing on the NodePool, but a check must not take its word for it. This module
 therefore reads only the faults that a test has put on the Nodes, and what Karpenter and the kubelets report.
 """
 
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment, Object
-from noderotation.simulator.verdict.queries import annotation, has_condition, is_leaving, is_ready
+from noderotation.simulator.verdict.queries import (
+    DETACHED,
+    annotation,
+    has_condition,
+    is_leaving,
+    is_ready,
+    label,
+)
 
 _NEVER_READY = "sandbox.noderotation.io/ready-after"
 _LEAKS = "sandbox.noderotation.io/oom-after"
@@ -14,8 +21,8 @@ _REJECTS = "sandbox.noderotation.io/rejected-images"
 _LACKS_REGISTRY = "sandbox.noderotation.io/unreachable-registries"
 
 
-def repairs(case: Case) -> set[tuple[int, str]]:
-    """Return the first revision and the NodeClaim of each rotation that repairs a node.
+def rotations_of_bad_nodes(case: Case) -> set[tuple[int, str]]:
+    """Return the first revision and the NodeClaim of each rotation of a bad node.
 
     Such a node is Drifted when the rotation begins, and a Pod has failed because of the node's fault.
     """
@@ -35,7 +42,7 @@ def repairs(case: Case) -> set[tuple[int, str]]:
 
 
 def removals_of_dead_pods(case: Case) -> list[int]:
-    """Return the revisions at which a Pod that its node has broken was removed, although that node stayed."""
+    """Return the revisions at which a Pod was removed or detached, whose node has broken it and stays."""
     found = []
     for moment in case.moments():
         change, before = moment.change, moment.before
@@ -45,7 +52,13 @@ def removals_of_dead_pods(case: Case) -> list[int]:
         if node is None or is_leaving(node):
             continue
         is_removed = change.type == "DELETED" or is_leaving(change.object)
-        if is_removed and fails_because_of(node, before):
+        is_detached = label(change.object, DETACHED) is not None
+        # The ReplicaSet has replaced a detached Pod already.
+        if (
+            (is_removed or is_detached)
+            and not label(before, DETACHED)
+            and fails_because_of(node, before)
+        ):
             found.append(change.revision)
     return found
 

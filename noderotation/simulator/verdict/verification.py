@@ -13,14 +13,12 @@ from noderotation.simulator.verdict.history import Moment, Object
 from noderotation.simulator.verdict.policies import cooldown, seconds_of, specs_over
 from noderotation.simulator.verdict.queries import (
     DO_NOT_DISRUPT,
-    LAST_VERIFIED,
     SURGE_FOR,
     World,
     annotation,
     is_leaving,
     is_ready,
     node_of,
-    record_in,
     verifications,
 )
 from noderotation.simulator.verdict.recovery import REPLICATED, Drain, Recoveries, pods_wanted
@@ -145,11 +143,10 @@ def _remains(case: Case, moment: Moment, after: _Aftermath) -> Iterator[tuple[fl
     def longest(field: str) -> float:
         return max(seconds_of(spec, field) for spec in specs)
 
-    timeout = after.completed + longest("safety.recoveryTimeout")
     record = verifications(pool).get(claim)
     if record is not None:
         startup = max((seconds for _, seconds in record.get("startups", ())), default=0)
-        limit = max(timeout, after.completed + 2 * startup)
+        limit = after.completed + max(longest("safety.recoveryTimeout"), 2 * startup)
         countable = all(each.kind in {*REPLICATED, "Job"} for each in after.drain.ready_before)
         recovered = min(after.healthy_since if countable else inf, limit)
         soak = longest("safety.canarySoak") if record.get("canary") else 0.0
@@ -160,5 +157,3 @@ def _remains(case: Case, moment: Moment, after: _Aftermath) -> Iterator[tuple[fl
         for (_, name), node in world["Node"].items():
             if annotation(node, SURGE_FOR) == claim:
                 yield after.unrecorded_since, f"the marker on Node {name}"
-    if record_in(annotation(pool, LAST_VERIFIED)).get("claim") == claim:
-        yield timeout, "the last-verified annotation"

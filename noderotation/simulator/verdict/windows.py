@@ -12,7 +12,6 @@ from zoneinfo import ZoneInfo
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Object
 from noderotation.simulator.verdict.queries import anchors, policies_of
-from noderotation.simulator.verdict.repairs import repairs
 from noderotation.simulator.verdict.times import DAYS, SLACK, UNTIMED
 
 _CLOCK = re.compile(r"(?:[01][0-9]|2[0-3]):[0-5][0-9]|24:00")
@@ -29,12 +28,11 @@ def parse_clock(text: str) -> timedelta:
 def inside_the_windows(case: Case) -> list[str]:
     """Check that each rotation begins during a window of a policy that selects the NodePool.
 
-    Only a user's ``rotate --now`` and the repair of a bad node need no window.
+    Only a user's ``rotate --now`` needs no window. A node with dead Pods waits like any other.
     """
     if case.clock is None:
         return [UNTIMED] if case.rotations else []
     found: list[str] = []
-    repairing = repairs(case)
     for moment in filter(case.is_pool, case.moments()):
         change = moment.change
         begun = anchors(change.object).items() - anchors(moment.before).items()
@@ -46,8 +44,7 @@ def inside_the_windows(case: Case) -> list[str]:
         if not policies:
             found.append(f"the rotation of {anchor} began although no policy selects the NodePool")
         elif not any(is_open(policy, at) for policy in policies) and not all(
-            is_requested_now(change.object, claim, at) or (change.revision, claim) in repairing
-            for _, claim in begun
+            is_requested_now(change.object, claim, at) for _, claim in begun
         ):
             found.append(
                 f"the rotation of {anchor} began at {at:%a %Y-%m-%d %H:%M:%S} UTC, outside every window"

@@ -18,14 +18,12 @@ from noderotation.simulator.verdict.queries import (
     World,
     annotation,
     begins_a_move,
-    has_condition,
     is_leaving,
     label,
     node_of,
     waiting_drains,
 )
 from noderotation.simulator.verdict.recovery import REPLICATED, Recoveries
-from noderotation.simulator.verdict.repairs import fails_because_of
 from noderotation.simulator.verdict.shares import may_be_shared
 from noderotation.simulator.verdict.times import SLACK
 
@@ -34,15 +32,6 @@ def workloads_on(world: World, node: str) -> set[str]:
     """Return the workloads that lose a Pod when the Node is drained."""
     there = (p for p in world["Pod"].values() if p.get("spec", {}).get("nodeName") == node)
     return {name for pod in there for name in _workloads_of(world, pod)}
-
-
-def _workloads_that_lose(world: World, claim: Object) -> set[str]:
-    """Return the workloads on the NodeClaim's Node, without the Pods that a bad image has killed."""
-    name = node_of(claim)
-    node = world["Node"].get(("", name)) if has_condition(claim, "Drifted") else None
-    there = (p for p in world["Pod"].values() if p.get("spec", {}).get("nodeName") == name)
-    working = (pod for pod in there if node is None or not fails_because_of(node, pod))
-    return {workload for pod in working for workload in _workloads_of(world, pod)}
 
 
 def _workloads_of(world: World, pod: Object) -> list[str]:
@@ -91,7 +80,7 @@ def one_rotation_per_workload(case: Case) -> list[str]:
         elif _begins_a_drain(moment) or begins_a_move(moment):
             moved = drains.pop(change.name, None)
             pool = label(change.object, POOL_LABEL) or ""
-            own = _workloads_that_lose(world, change.object)
+            own = workloads_on(world, node_of(change.object))
             shared = may_be_shared(world, pool)
             common = {
                 name: (own & other.workloads)
