@@ -17,7 +17,7 @@ from tests.support.api.live import NODE
 from tests.support.journeys.arrivals import differences, ending, lines_of, recorded, strike
 from tests.support.journeys.mishaps import Fault, Journey, Run
 from tests.support.journeys.recording import Passed
-from tests.support.journeys.safety_journeys import OUTCOMES, SAFETY_JOURNEYS, has_no_repair
+from tests.support.journeys.safety_journeys import OUTCOMES, SAFETY_JOURNEYS
 from tests.support.rotation.kinds_of_write import EVERY
 
 pytestmark = pytest.mark.long
@@ -26,21 +26,18 @@ MARKERS = (names.LAST_CHANCE, names.FOR_DRIFT, names.WAITING)
 RECORDS = (
     names.MOVING,
     names.VERIFYING,
-    names.LAST_VERIFIED,
-    names.WATCHED,
+    names.TRIAL,
     names.VERIFICATION_FAILED,
     names.UNRECOVERED,
     names.DRIFT_PROBE,
-    names.REPAIR,
 )
 PROGRESS = (
     "workloads",
     "canary",
     "recovered",
     "waiting",
-    "node_failed",
-    "failing",
-    "faulty",
+    "failure",
+    "closed",
     "ended",
     "looping",
 )
@@ -73,7 +70,7 @@ def syncs_to_strike() -> dict[Journey, list[Passed]]:
             step, was, now = passed.decision.step, safety_state(passed.before), safety_state(after)
             kinds = tuple(point.kind for point in passed.points)
             reason = passed.decision.reason if was == now else None
-            what = (step, reason, "repair" in was, kinds, was ^ now)
+            what = (step, reason, kinds, was ^ now)
             skips = reason in HAZARD_REASONS
             matters = was != now or skips or (bool(was) and step not in WAITING)
             if kinds and (EVERY or (matters and what not in seen)):
@@ -91,9 +88,8 @@ def test_an_undisturbed_journey_reports_its_course_and_leaves_nothing(journey: J
     assert ending(run)["lines"] == {
         line: Counter(reasons)[each] for line, each in lines_of(run).items()
     }
-    # Only the warning about a drift loop lasts, and a repair's request until its time is over.
-    assert safety_state(run) <= {"drift-probe looping", "repair"}
-    assert has_no_repair(run.cluster)
+    # Only the warning about a drift loop lasts, and a trial until its day is over.
+    assert safety_state(run) <= {"drift-probe looping", "trial"}
     nodes = run.cluster.objects[NODE]
     assert [name for name in nodes if names.SURGE_FOR in run.cluster.notes(nodes[name])] == []
 
@@ -107,13 +103,10 @@ def test_faults_strike_in_every_state_of_every_record() -> None:
         "verifying workloads canary",
         "verifying workloads canary recovered",
         "verifying",
-        "last-verified",
-        "watched",
-        "watched failing",
-        "verification-failed faulty",
-        "verification-failed",
-        "verification-failed node_failed",
-        "repair",
+        "trial",
+        "verification-failed workloads closed",
+        "verification-failed workloads",
+        "verification-failed workloads failure",
         "verifying workloads waiting",
         "waiting",
         "unrecovered",
