@@ -22,6 +22,7 @@ from typing import Final, NamedTuple
 
 from hooks.rotation.checks.may_move.detach import can_detach
 from hooks.rotation.context import View
+from hooks.rotation.disruption.managed import heals_by_drift
 from hooks.rotation.healing.obstacles import obstacle_to_removal, refusal_of_dry_run
 from hooks.rotation.health.controllers import first_unready_predecessor, version_of, workload_of
 from hooks.rotation.health.dead_pods import is_dead, may_replay_a_log, read_siblings
@@ -192,6 +193,9 @@ class Examiner:
         needs = self._time_to_start(dead.workload, [each.pod for each in siblings])
         is_known = bool(needs) or any(each.pod.ready for each in siblings)
         is_new = not dead.is_blamed and dead.began > dead.drifted_at
+        # Karpenter's drift also stops healthy Pods. It needs a change that may have been meant as the cure.
+        if is_new and heals_by_drift(self._pool, self._policy):
+            return True
         if dead.verdict.sign is Sign.NOT_READY and is_new and not is_known:
             needs = PATIENCE_BESIDE_HEALTHY_PODS * self._view.terms.timeout
         if not is_dead(dead.pod, self._now, self._terms_of(dead.pod, needs)):

@@ -92,7 +92,21 @@ def test_karpenter_may_heal_a_static_nodepool_by_day(stage: WindowsOnly) -> None
     assert stage.outage - before < timedelta(minutes=10)
 
 
-def test_so_it_may_if_only_one_app_has_failed_since_last_night(stage: WindowsOnly) -> None:
+def test_an_app_that_fails_while_a_good_image_waits_does_not_let_karpenter_drift_by_day(
+    stage: WindowsOnly,
+) -> None:
+    static_pool(stage)
+    stage.release_image()
+    stage.pause(900)
+    for node in stage.api.find("Node"):
+        rejects = {"metadata": {"annotations": {REJECTED_IMAGES: "old"}}}
+        stage.api.patch("Node", node["metadata"]["name"], rejects)
+    stage.deploy_image("faulty", "100m", "old")
+    stage.play(DAY)
+    assert [is_in_window(at) for at, _ in stage.drains] == [True]
+
+
+def test_karpenter_may_heal_it_if_only_one_app_has_failed_since_last_night(stage: WindowsOnly) -> None:
     stage.create_pool(shape=Shape(static=1, lifetime="2160h"))
     stage.deploy_image("victim", "1", "old")
     stage.deploy_image("neighbour", "1", "work")
