@@ -83,7 +83,7 @@ DEADLINE_SLACK: Final = _gauge(
 )
 HALTED: Final = _gauge(
     "halted",
-    "1 while rotations are stopped because workloads did not recover or a new node turned NotReady.",
+    "1 while rotations are stopped, because new nodes or their Pods have failed.",
 )
 VERIFYING: Final = _gauge(
     "verifying",
@@ -192,7 +192,7 @@ FAILED_VERIFICATIONS: Final = Metric(
     "noderotation_verification_failed_total",
     "counter",
     ("nodepool",),
-    "Number of rotations that showed the new nodes to be faulty, for example by breaking a workload.",
+    "Number of times that the trial has found new nodes faulty, for example because Pods fail only there.",
 )
 WINDOWS_MISSED: Final = Metric(
     "noderotation_windows_missed_total",

@@ -237,7 +237,8 @@ def test_a_broken_workload_is_evidence_for_a_halt(stored: Cluster) -> None:
         return "RotationHalted" in _sync(_with_failing_pods(cluster), 20, seconds_apart=15)
 
     assert halts(stored)
-    assert not halts(_without(stored, "unrecovered"))
+    # Either record puts the workload's node on trial.
+    assert not halts(_without(_without(stored, "unrecovered"), "watched"))
 
 
 @each("old shortage", since=(0, 4))
