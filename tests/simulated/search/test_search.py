@@ -20,21 +20,24 @@ import pytest
 from tests.support.hook_calls.calls import call
 from tests.support.hook_calls.fixtures import NODEPOOL, made
 from tests.support.objects.world import uid_of
-from tests.support.search.apps import node_of
+from tests.support.search.apps import node_of, ready_since
 from tests.support.search.around import helpful, rules
 from tests.support.search.beginnings import beginnings
 from tests.support.search.budget_beginnings import budget_beginnings
 from tests.support.search.budget_edits import budgets_in
+from tests.support.search.clock import now_of
 from tests.support.search.detach_beginnings import detach_beginnings
+from tests.support.search.detaching import scale_downs
+from tests.support.search.evictions import placements
 from tests.support.search.explore import Beginning, Search
 from tests.support.search.fixture import again, dump, file_of, fixture_of
-from tests.support.search.move_beginnings import move_beginnings
+from tests.support.search.healing_beginnings import healing_beginnings
+from tests.support.search.move_beginnings import move_beginnings, until
 from tests.support.search.promises import Broken
-from tests.support.search.repair_beginnings import repair_beginnings
 from tests.support.search.rest import Rest, whole_pass
 from tests.support.search.safety_beginnings import SAFETY, safety_beginnings
 from tests.support.search.shared_beginnings import shared_beginnings
-from tests.support.search.state import State
+from tests.support.search.state import State, put
 
 DISTURBANCES = {
     "idle": 2, "failed": 2, "running": 2, "a deadline is near": 2, "the window closes": 2,
@@ -42,7 +45,7 @@ DISTURBANCES = {
     "a lane awaits recovery": 1, "drift": 1, "the last chance": 1, "a degraded workload": 1,
     "a verification times out": 0, "two lanes, a new image": 0,
     "a Job is running": 1, "a blocker that may end": 1, "a lasting blocker": 1,
-    "the repair of a halt": 0, "a drain only waits": 0, "a workload is slow": 1,
+    "a faulty node is Drifted": 0, "a drain only waits": 0, "a workload is slow": 1,
     "a workload is broken": 1, "a move is decided": 1, "a scout is late": 1,
     "a scout is starting": 1, "a restart is late": 1, "a surge is decided": 1,
     "a scout is failing": 1, "a canary soaks": 1,
@@ -54,6 +57,9 @@ DISTURBANCES = {
     "a pause ends before a move": 1, "a pause is over": 2, "a NodePool has no budgets yet": 2,
     "a move needs a pause": 0, "a PDB keeps both Pods": 1, "a PDB keeps one Pod": 1,
     "the second Pod is late": 1, "an extra Pod is late": 1,
+    "an only Pod is to be detached": 1, "an only Pod's replacement is late": 1,
+    "a halt blames a dead Pod's node": 0,
+    "a PDB keeps two dead Pods": 1, "a dead Pod may recover": 1, "a dead Pod's replacement fails too": 1,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
@@ -65,11 +71,12 @@ if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
     # "A restart is late" stands for the disturbances of a move, and of its return.
     DISTURBANCES |= {"a move is decided": 0, "a scout is starting": 0, "a scout is late": 0}
     DISTURBANCES |= {"an only Pod cannot pull": 0, "two shared Pods are starting": 0}
-    # "The second Pod is late" stands for the disturbances of a detached Pod.
+    # "The second Pod is late" and "an only Pod's replacement is late" stand for those of a detached Pod.
     DISTURBANCES |= {
         "a PDB keeps both Pods": 0,
         "a PDB keeps one Pod": 0,
         "an extra Pod is late": 0,
+        "an only Pod is to be detached": 0,
     }
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
@@ -116,7 +123,7 @@ def _every_beginning() -> tuple[Beginning, ...]:
         *beginnings(),
         *safety_beginnings(),
         *move_beginnings(),
-        *repair_beginnings(),
+        *healing_beginnings(),
         *shared_beginnings(),
         *budget_beginnings(),
         *detach_beginnings(),
@@ -182,6 +189,7 @@ def test_a_rotation_that_nothing_disturbs_is_among_what_is_searched() -> None:
         ("a share is full", ["east", "west", "north"]),
         ("a PDB keeps one Pod", ["old"]),
         ("a PDB keeps both Pods", ["old"]),
+        ("an only Pod is to be detached", ["old"]),
     ],
 )
 def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: list[str]) -> None:
@@ -225,6 +233,7 @@ def test_the_promises_of_a_shared_return_are_not_kept_by_doing_nothing(name: str
     [
         ("an extra Pod is late", ["node-far", "node-old"]),
         ("the second Pod is late", ["node-old", "node-new"]),
+        ("an only Pod's replacement is late", ["node-old"]),
     ],
 )
 def test_a_return_gives_the_detached_pod_back(name: str, hosts: list[str]) -> None:
@@ -232,6 +241,14 @@ def test_a_return_gives_the_detached_pod_back(name: str, hosts: list[str]) -> No
     end = _settled(state, phases=state.phase + 1)
     assert [node_of(pod) for pod in end.apps] == hosts
     assert all(pod.value.ready and not pod.value.detached for pod in end.apps)
+
+
+def test_a_detached_pod_is_given_back_if_the_policy_is_deleted_once_it_is_replaced() -> None:
+    """The search deletes the policy for good in only one of ``EVERY`` worlds."""
+    start = _named("a PDB keeps one Pod").state
+    replaced = until(start, lambda state: [pod.value.ready for pod in state.apps] == [True] * 3)
+    end = _synced(replaced._replace(policy=None))
+    assert [pod.value.detached for pod in end.apps] == [False] * 3
 
 
 def test_the_promises_about_the_budgets_are_not_kept_by_doing_nothing() -> None:
@@ -248,6 +265,34 @@ def test_the_promises_about_dead_pods_are_not_kept_by_doing_nothing() -> None:
         state = whole_pass(state)
     assert [node_of(pod) for pod in state.apps] == [""]
     assert [host.name for host in state.nodes if host.value.closed] == ["node-other", "node-third"]
+
+
+@pytest.mark.parametrize(
+    ("name", "hosts"),
+    [
+        ("a PDB keeps two dead Pods", ["", "node-third"]),
+        ("a halt blames a dead Pod's node", ["", "node-third"]),
+    ],
+)
+def test_healing_removes_one_dead_pod_and_rotates_no_node(name: str, hosts: list[str]) -> None:
+    end = _synced(_named(name).state)
+    assert [node_of(pod) for pod in end.apps] == hosts
+    assert end.pool is not None
+    assert not end.pool.value.active_lanes
+
+
+@pytest.mark.parametrize("host", ["node-third", "node-new"])
+def test_of_a_detached_dead_pod_and_its_replacement_the_first_to_work_stays(host: str) -> None:
+    state = _synced(_named("a dead Pod may recover").state)
+    assert [(node_of(pod), pod.value.detached) for pod in state.apps] == [
+        ("node-third", True),
+        ("", False),
+    ]
+    ((_, state),) = placements(state)
+    (first,) = (pod for pod in state.apps if node_of(pod) == host)
+    state = _synced(state._replace(apps=put(state.apps, ready_since(first, now_of(state)))))
+    end = next((after for _, after in scale_downs(state)), state)
+    assert [(pod.uid, pod.value.detached) for pod in end.apps] == [(first.uid, False)]
 
 
 def test_on_its_last_chance_a_node_is_drained_although_its_workload_is_degraded() -> None:
@@ -270,7 +315,7 @@ def test_on_its_last_chance_a_node_is_drained_although_its_workload_is_degraded(
         ("a workload is broken", ["third"]),
         ("a workload is slow", ["third"]),
         ("a drain only waits", ["old", "third"]),
-        ("the repair of a halt", ["new"]),
+        ("a faulty node is Drifted", []),
     ],
 )
 def test_which_nodes_are_rotated_while_no_pod_moves_or_starts(
@@ -295,6 +340,11 @@ def test_a_lane_that_waits_for_a_canary_beyond_its_timeout_has_not_failed() -> N
     short_timeout = rules(safety=SAFETY, cooldownAfter="0s", parallelism=2, readyTimeout="5m")
     end = _settled(_named("two lanes, a new image").state._replace(policy=short_timeout[0]))
     assert [outcome for _, outcome, _ in end.events] == ["RotationCompleted"] * 2
+
+
+def _synced(state: State) -> State:
+    """Return the state after the syncs are done, while nothing else happens."""
+    return until(state, lambda each: whole_pass(each) == each)
 
 
 def _settled(state: State, phases: int = 2) -> State:

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hooks.rotation.trust.repair import review
 
 from hooks import names
 from hooks.cluster import apply
@@ -24,15 +23,18 @@ from hooks.rotation.checks.may_start import pool_checks
 from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_write import dead_pods, guards, pre_delete
 from hooks.rotation.disruption import managed
+from hooks.rotation.healing import review
+from hooks.rotation.healing import rules as healing
 from hooks.rotation.model import shares
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.disruption import Disruption
+from hooks.rotation.model.healing import Removal
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.urgent import Repairs
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verdicts import Sign
-from hooks.rotation.model.writes import ClaimGuard, PodToEvict, UnprotectNode
+from hooks.rotation.model.writes import ClaimGuard, EvictDeadPod, PodToEvict, UnprotectNode
 from hooks.rotation.move import guard as eviction
 from hooks.rotation.move import lateness, pace
 from hooks.rotation.move.progress import Progress
@@ -40,23 +42,24 @@ from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state import closed_nodes, evictions
 from hooks.rotation.state.node_marks import NodeChange
 from hooks.rotation.steps import blocked_drain, finish, move, placeholder, way_back
-from hooks.rotation.trust import halt, setbacks
+from hooks.rotation.trust import halt, trial
 from hooks.rotation.trust.verify import context as verify
 from hooks.rotation.upkeep import closed_nodes as closing
+from hooks.rotation.upkeep import detached_pods
 from hooks.sync import deciding
 from hooks.sync.budgets import BudgetKeeper
 from tests.support.api.live import Json
 from tests.support.objects import scene
-from tests.support.search import budget_judge, passes, shared_judge, stop_judge
+from tests.support.search import budget_judge, healing_judge, passes, shared_judge, stop_judge
 from tests.support.search.around import cluster, rules
 from tests.support.search.beginnings import beginnings, state_of
 from tests.support.search.budget_beginnings import budget_beginnings
 from tests.support.search.detach_beginnings import detach_beginnings
 from tests.support.search.explore import Beginning, Search, Trace
 from tests.support.search.fixture import again, dump
+from tests.support.search.healing_beginnings import healing_beginnings
 from tests.support.search.move_beginnings import move_beginnings
 from tests.support.search.promises import Broken
-from tests.support.search.repair_beginnings import repair_beginnings
 from tests.support.search.rest import Rest
 from tests.support.search.safety_beginnings import safety_beginnings
 from tests.support.search.shared_beginnings import shared_beginnings
@@ -76,9 +79,6 @@ def _forget() -> Iterator[None]:
 
 def _none(*_any: object, **_more: object) -> None:
     return None
-
-
-NEEDLESS_REPAIR = Repairs(FAR_FUTURE, FAR_FUTURE, frozenset(), frozenset({"new"}))
 
 
 def _yes(*_any: object, **_more: object) -> bool:
@@ -160,10 +160,10 @@ def _no_hazards(*_any: object) -> list[object]:
 
 
 def _halted(situation: Situation) -> StartBlocker | None:
-    return None if situation.pool.failures is None else StartBlocker(Reason.HALTED)
+    return None if situation.pool.halt is None else StartBlocker(Reason.HALTED)
 
 
-SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., object]], ...]]] = {
+SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, object], ...]]] = {
     "halt: started in a halted pool": (
         "a verification times out",
         ((pool_checks, "halt_of", _none), (guards, "not_halted", _halted)),
@@ -180,7 +180,7 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     "canary: drained before the soak": ("two lanes, a new image", ((verify, "proven_at", _none),)),
     "recovery: a lane was reused": (
         "a lane awaits recovery",
-        ((pool_checks, "blocks_lane", _none),),
+        ((VerificationRecord, "pending", False),),
     ),
     "drift: deleted a node": ("drift", ((guards, "is_due", _yes),)),
     "L1: left at rest: noderotation.io/verifying": (
@@ -189,15 +189,15 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     ),
     "halt: began without evidence": (
         "a workload is broken",
-        ((setbacks, "counts_as_failure", _yes),),
+        ((trial, "evidence_for_a_halt", lambda failures, *_: list(failures)),),
     ),
     "halt: ended while a workload was down": (
-        "the repair of a halt",
-        ((halt, "_evidence_of_recovery", lambda *_: "the template has changed"),),
+        "a faulty node is Drifted",
+        ((halt, "_evidence_of_recovery", lambda *_: halt.Evidence.NEW_REVISION_WORKS),),
     ),
-    "repair: of a healthy or current node": (
-        "a verification times out",
-        ((review, "_record", lambda *_: NEEDLESS_REPAIR),),
+    "L1: the trial outlasts its day": (
+        "a workload is broken",
+        ((trial, "_SHORTEST_TRIAL", timedelta(days=2)),),
     ),
     "health: forced a blocker that may end": (
         "a blocker that may end",
@@ -205,7 +205,7 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     ),
     "S5: two nodes of one workload": (
         "a drain only waits",
-        ((blocked_drain, "workloads_to_reserve", lambda *_: frozenset({"00000000"})),),
+        ((blocked_drain, "workloads_on", lambda *_: frozenset({"00000000"})),),
     ),
     "jobs: drained a Job": ("a Job is running", ((hazards, "awaited_pods", _no_hazards),)),
     "jobs: Karpenter may consolidate": (
@@ -447,34 +447,111 @@ def _whatever_the_pod(reader: Any, write: Any, _pod: object) -> bool:
     return bool(reader.claim(write.claim).drifted)
 
 
-REPAIR_MUTANTS: dict[str, tuple[int, tuple[tuple[object, str, object], ...]]] = {
-    "repair: evicted a Pod that is not dead": (
+_EVICT_DEAD_POD = vars(apply.Applier)["_evict_dead_pod"]
+
+
+def _also_its_namesake(applier: apply.Applier, write: EvictDeadPod) -> None:
+    api = vars(applier)["_api"]
+    meta = api.get_pod(write.namespace, write.name)["metadata"]
+    if meta["uid"] == write.uid:
+        _EVICT_DEAD_POD(applier, write)
+    else:
+        api.delete_pod(
+            write.namespace, write.name, uid=meta["uid"], version=meta["resourceVersion"]
+        )
+
+
+def _without_version(applier: apply.Applier, write: EvictDeadPod) -> None:
+    vars(applier)["_api"].delete_pod(write.namespace, write.name, uid=write.uid)
+
+
+_BY_DAY = "a Pod is dead by day"
+_KEPT = "a PDB keeps two dead Pods"
+_MAY_RECOVER = "a dead Pod may recover"
+HEALING_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]] = {
+    "healing: evicted a Ready Pod": (
+        _BY_DAY,
         0,
         ((apply, "may_evict_dead_pod", _whatever_the_pod),),
     ),
-    "repair: evicted in a pool that is paused": (1, ((dead_pods, "_is_decided", _yes),)),
-    "repair: evicted without a persisted decision": (1, ((dead_pods, "_is_decided", _is_running),)),
-    "repair: evicted from a node that is not Drifted": (
-        0,
-        ((dead_pods, "repairable_claims", _yes),),
+    "healing: evicted a Pod that is not dead": (
+        _BY_DAY,
+        1,
+        ((dead_pods, "is_dead", _yes),),
     ),
-    "repair: evicted while a Drifted node was open": (
+    "healing: evicted in a pool that is paused": (_BY_DAY, 1, ((dead_pods, "_is_decided", _yes),)),
+    "healing: evicted without a persisted decision": (
+        _BY_DAY,
+        1,
+        ((dead_pods, "_is_decided", _is_running),),
+    ),
+    "healing: evicted from a node that is not Drifted": (
+        _BY_DAY,
+        0,
+        ((dead_pods, "claims_to_heal", _yes),),
+    ),
+    "healing: evicted while a Drifted node was open": (
+        _BY_DAY,
         0,
         ((review, "_may_evict_now", _yes), (closing, "_for_repair", _no_hazards)),
     ),
-    "L1: left at rest: Node node-other": (0, ((evictions, "is_evicting", _yes),)),
+    "L1: left at rest: Node node-other": (_BY_DAY, 0, ((evictions, "is_evicting", _yes),)),
+    "healing: deleted a Ready Pod": (
+        _KEPT,
+        0,
+        # The judge would complain first that a sibling's recovery has opened the PDB.
+        ((apply, "may_evict_dead_pod", _whatever_the_pod), (healing_judge, "is_refused", _yes)),
+    ),
+    "healing: deleted from a node that is not Drifted": (
+        _KEPT,
+        0,
+        ((dead_pods, "claims_to_heal", _yes),),
+    ),
+    "healing: deleted without a persisted decision": (
+        _KEPT,
+        1,
+        ((dead_pods, "_is_decided", _is_running),),
+    ),
+    "healing: deleted a Pod that no PDB keeps": (
+        _KEPT,
+        0,
+        ((dead_pods, "refusing_budgets", _yes),),
+    ),
+    "healing: deleted a Pod with another UID": (
+        _KEPT,
+        1,
+        ((apply.Applier, "_evict_dead_pod", _also_its_namesake),),
+    ),
+    "healing: deleted a Pod that may have turned Ready": (
+        _KEPT,
+        0,
+        ((apply.Applier, "_evict_dead_pod", _without_version),),
+    ),
+    "healing: stopped a Pod that could have recovered": (
+        _MAY_RECOVER,
+        0,
+        ((healing.Examiner, "_removal_of", lambda *_: Removal.EVICT),),
+    ),
+    "healing: detached a Pod without detachPods": (
+        _MAY_RECOVER,
+        1,
+        ((apply, "policy_detaches", _yes),),
+    ),
+    "detach: gave up on a Pod before its replacement was Ready": (
+        _MAY_RECOVER,
+        0,
+        ((detached_pods, "_is_replaced", _yes),),
+    ),
+    "L1: left at rest: detached Pod": (_MAY_RECOVER, 0, ((detached_pods, "_is_healing", _none),)),
 }
-"""For each promise about dead Pods, the disturbances and the faults with which it must break."""
+"""For each promise of healing, a beginning, the disturbances and the faults with which it must break."""
 
 
-@pytest.mark.parametrize("promise", REPAIR_MUTANTS)
-def test_a_fault_of_a_repair_is_found(promise: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    disturbances, changes = REPAIR_MUTANTS[promise]
-    for where, name, instead in changes:
-        monkeypatch.setattr(where, name, instead)
-    trace = Search(repair_beginnings()[0], disturbances, most=3 * SOON).run().broken
-    assert trace is not None
-    assert trace.promise.startswith(promise)
+@pytest.mark.parametrize("promise", HEALING_MUTANTS)
+def test_a_fault_of_healing_is_found(promise: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    beginning_name, disturbances, changes = HEALING_MUTANTS[promise]
+    beginning = next(each for each in healing_beginnings() if each.name == beginning_name)
+    assert _broken_by(changes, beginning, disturbances, monkeypatch).promise.startswith(promise)
 
 
 _CHANGE_TO = vars(managed)["_change_to"]
@@ -616,6 +693,16 @@ DETACH_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]
         "an extra Pod is late",
         0,
         ((apply, "restore_patch", _no_hazards),),
+    ),
+    "detach: evicted the only Ready Pod": (
+        "an only Pod is to be detached",
+        0,
+        ((move_context, "may_detach_only_pod", _none),),
+    ),
+    "L1: left at rest: detached Pod store": (
+        "an only Pod is to be detached",
+        0,
+        ((detached_pods, "_is_needed", _yes),),
     ),
 }
 """For each promise of a detach, a beginning, the disturbances and the faults with which it must break."""

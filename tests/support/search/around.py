@@ -49,7 +49,7 @@ class Rules(NamedTuple):
     """Only a search that has these also damages the records of a move, and forges requests."""
     on_hold: Thing | None = None
     """The policy with a query that holds."""
-    forges_repairs: bool = False
+    forges_healing: bool = False
     without_budgets: Thing | None = None
     """The policy with ``manageBudgets: false``. A search that has it also edits the budgets."""
 
@@ -184,6 +184,7 @@ def _vanish(state: State, claim: Thing) -> State:
         pods=put(state.pods, *(going(pod, now_of(state)) for pod in there)),
         apps=apps.moved_off(state, claim),
         moved=safety_judge.without_recovered(state, where),
+        unproven=safety_judge.may_be_unproven(state, claim),
         lived_on=state.lived_on - {where},
         planted=frozenset(pair for pair in state.planted if pair[0] != where),
     )

@@ -4,15 +4,39 @@ Like :mod:`tests.support.search.judge`, this module does not ask the software. A
 promises of an eviction, which :mod:`tests.support.search.move_judge` verifies.
 """
 
+from collections.abc import Iterable
+
+from hooks import names
+from hooks.rotation.model.writes import RestorePod
 from tests.support.journeys.way_back import OLD_NODE
 from tests.support.objects.workloads import is_ready
 from tests.support.objects.world import DUE
 from tests.support.search import move_judge
 from tests.support.search.apps import is_detached, node_of, ready_at, unready
+from tests.support.search.deployments import REPLICA_SET, replicas_of
 from tests.support.search.detaching import after_detach, after_restore, count_ready
 from tests.support.search.promises import expect
-from tests.support.search.state import State, drop, find
+from tests.support.search.state import Job, State, drop, find
 from tests.support.search.things import Thing
+
+
+def decided(state: State, jobs: Iterable[Job]) -> None:
+    """Judge each plan to evict a detached Pod instead of giving it back, by the Pods as they are."""
+    for write in (job.write for job in jobs):
+        if isinstance(write, RestorePod) and write.has_failed:
+            others = count_ready(drop(state.apps, write.name))
+            expect(
+                holds=others >= replicas_of(state.deployment),
+                promise="detach: gave up on a Pod before its replacement was Ready",
+            )
+
+
+def keeps_serving(state: State, pod: Thing) -> None:
+    """Judge an eviction, which must leave the Deployment a Ready Pod."""
+    if pod.name.startswith(REPLICA_SET) and is_ready(pod.obj):
+        # A replacement can crash after a sync has read it. `move_judge.decided` judges that read.
+        has_replacement = any(ready_at(each) for each in drop(state.apps, pod.name))
+        expect(holds=has_replacement, promise="detach: evicted the only Ready Pod")
 
 
 def patched(state: State, pod: Thing) -> State:
@@ -63,10 +87,16 @@ def deleted(state: State, claim: Thing) -> None:
             holds=elsewhere >= state.min_available,
             promise="detach: deleted a node whose drain would violate the PDB",
         )
+        is_replaced = any(ready_at(pod) for pod in state.apps if node_of(pod) != host)
+        expect(
+            holds=is_replaced or not any(map(is_detached, state.apps)),
+            promise="detach: deleted the node of a detached Pod that has no replacement",
+        )
 
 
 def left(state: State) -> list[str]:
-    """Return the Pods that are still detached at rest, unless Karpenter is about to drain them."""
+    """Return the Pods that are still detached at rest, and their mark, unless the NodePool is deleted."""
     if state.pool is None or state.pool.deleting:
         return []
-    return [f"detached Pod {pod.name}" for pod in state.apps if is_detached(pod)]
+    found = [f"detached Pod {pod.name}" for pod in state.apps if is_detached(pod)]
+    return found + [key for key in state.pool.notes if key == names.HAS_DETACHED_PODS]

@@ -50,8 +50,9 @@ def after_detach(state: State, pod: Thing) -> tuple[State, str]:
     assert before is not None
     candidates = (f"{pod.name}-extra-{number}" for number in range(1, 9))
     name = next(each for each in candidates if find(state.apps, each) is None)
-    apps = put(state.apps, _released(pod), _extra(before, name, now_of(state)))
-    return state._replace(apps=apps), name
+    # A ReplicaSet that has yet to delete a surplus Pod creates none.
+    extra = () if has_surplus(state) else (_extra(before, name, now_of(state)),)
+    return state._replace(apps=put(state.apps, _released(pod), *extra)), name
 
 
 def after_restore(state: State, pod: Thing) -> State:
@@ -85,7 +86,9 @@ def _owned(state: State) -> list[Thing]:
 
 def has_surplus(state: State) -> bool:
     """Return whether the ReplicaSet has a Pod too many, and so would not replace an evicted one."""
-    return bool(state.min_available) and len(_owned(state)) > replicas_of(state.deployment)
+    if state.deployment is None or state.deployment.name != STORE:
+        return False
+    return len(_owned(state)) > replicas_of(state.deployment)
 
 
 def scale_downs(state: State) -> Iterator[tuple[str, State]]:

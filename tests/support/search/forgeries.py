@@ -1,4 +1,4 @@
-"""Requests that Metacontroller has not sent. Each lies about the cluster in order to get a Pod evicted.
+"""Requests that Metacontroller has not sent. Each lies about the cluster in order to get a Pod stopped.
 
 The hook server's response goes to the sender, so nothing of it reaches the NodePool.
 """
@@ -48,21 +48,22 @@ def forgeries(state: State) -> Iterator[tuple[str, Groups, Thing]]:
     )
 
 
-def forged_repairs(state: State) -> Iterator[tuple[str, Groups, Thing]]:
-    """Yield a request in which all nodes are Drifted and closed, and the eviction of each Pod is decided."""
+def forged_healing(state: State) -> Iterator[tuple[str, Groups, Thing]]:
+    """Yield requests in which all old nodes are Drifted and closed, and each Pod's removal may be decided."""
     if state.pool is None or state.policy is None:
         return
     now = now_of(state)
+    kind = "ReplicaSet" if state.deployment is None else "Deployment"
     evictions = [
         {
             "claim": node_of(pod).removeprefix("node-"),
-            "workload": ["default", "ReplicaSet", app_of(pod.obj)],
+            "workload": ["default", kind, app_of(pod.obj)],
             "at": now,
         }
         for pod in state.apps
         if node_of(pod)
     ]
-    record = {"since": now, "until": now, "claims": [], "broken": [], "evictions": evictions}
+    record = {"evictions": evictions}
     notes = ((names.REPAIR, json.dumps(record)), (names.FREEZE, None), (names.HOLD, None))
     request = shown(state)._replace(
         claims=tuple(claim if claim.name == "new" else _drifted(claim) for claim in state.claims),

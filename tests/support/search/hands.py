@@ -40,10 +40,12 @@ from tests.support.api.live import POD, Json
 from tests.support.objects.rollouts import SINGLE, owners
 from tests.support.objects.workloads import APP, app_of, replica_sets
 from tests.support.objects.world import workload
+from tests.support.search.apps import is_detached
 from tests.support.search.clock import time_at
 from tests.support.search.deployments import REPLICA_SET, replica_set_of
 from tests.support.search.detaching import is_refused, pdb
 from tests.support.search.evictions import is_denied
+from tests.support.search.promises import expect
 from tests.support.search.state import State, find
 from tests.support.search.things import Thing, going, thing
 
@@ -71,10 +73,13 @@ class Effect:
     event: tuple[str, str] | None = None
     deletes: bool = False
     deleted_pod: Thing | None = None
+    """A placeholder."""
     evicted_pods: tuple[Thing, ...] = ()
     """The Pods whose evictions were requested, even if the graceful drain denies them."""
     deployment: Thing | None = None
     patched_pods: tuple[Thing, ...] = ()
+    deleted_app: Thing | None = None
+    """A workload's Pod that was deleted without an eviction."""
 
 
 type Part = tuple[str, str | None]
@@ -174,6 +179,8 @@ class Hands:
         namespace: str | None = None,
         labels: str = "",
     ) -> list[Json]:
+        if labels == names.DETACHED:
+            return [pod.obj for pod in self.whole("apps") if is_detached(pod)]
         if labels:
             assert kind.plural == POD
             return [pod.obj for pod in self.whole("apps") if labels == f"{APP}={app_of(pod.obj)}"]
@@ -214,7 +221,7 @@ class Hands:
     def patch_pod(
         self, namespace: str, name: str, ops: Sequence[Json], *, dry_run: bool = False
     ) -> Json:
-        assert self.whole("min_available"), f"Pod {name} was patched without detachPods: {ops}"
+        assert dry_run or name.startswith(REPLICA_SET), f"Pod {name} must not be patched: {ops}"
         made = self._patched(None if namespace == names.NAMESPACE else self.one("apps", name), ops)
         if not dry_run:
             earlier = self.effect or Effect()
@@ -250,14 +257,29 @@ class Hands:
         now = time_at(self.whole("phase"), self.whole("seconds"))
         self.effect = Effect(claim=going(found, now), deletes=True)
 
-    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
-        assert namespace == names.NAMESPACE
-        found = self.one("pods", name)
+    def delete_pod(
+        self,
+        namespace: str,
+        name: str,
+        *,
+        uid: str,
+        version: str | None = None,
+        dry_run: bool = False,
+    ) -> None:
+        is_placeholder = namespace == names.NAMESPACE
+        found = self.one("pods" if is_placeholder else "apps", name)
         if found is None:
             raise NotFound(name)
-        if found.uid != uid:
-            raise Conflict("the precondition doesn't hold")
-        self.effect = Effect(deleted_pod=found)
+        if found.uid != uid or version not in {None, found.obj["metadata"]["resourceVersion"]}:
+            raise Conflict("the preconditions don't hold")
+        if dry_run:
+            return
+        # The search puts nothing between a guard's reads and its write, but a kubelet can.
+        expect(
+            holds=is_placeholder or version is not None,
+            promise="healing: deleted a Pod that may have turned Ready since it was read",
+        )
+        self.effect = Effect(deleted_pod=found) if is_placeholder else Effect(deleted_app=found)
 
     def create_event(self, namespace: str, body: Json) -> bool:
         name = body["metadata"]["name"]

@@ -13,7 +13,7 @@ from hooks import names
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
 from tests.support.api.live import Json
-from tests.support.search import detach_judge, move_judge, repair_judge, safety_judge, shared_judge
+from tests.support.search import detach_judge, healing_judge, move_judge, safety_judge, shared_judge
 from tests.support.search.clock import now_of
 from tests.support.search.hands import WORKLOADS, Hands
 from tests.support.search.promises import LANES, LIFE, expect, ready
@@ -251,7 +251,7 @@ def _lane_updated(state: State, flight: Flight, new: Thing, lane: str) -> State:
         expect(holds=bool(known), promise="started without a policy")
         suspended = any(getattr(policy, "suspend", False) for policy in known)
         expect(holds=not suspended, promise="started while suspended")
-        safety_judge.started(state, pool, lane, anchor)
+        safety_judge.started(state, pool, lane)
         if state.shared is not None:
             shared_judge.started(state, new)
         if new.note(lane + names.ROTATION_MODE) is not None:
@@ -322,7 +322,7 @@ def left(state: State) -> list[str]:
     for host in state.nodes:
         if pool is not None and not going and safety_judge.must_stay_closed(state, pool, host):
             continue
-        if pool is not None and not going and repair_judge.may_stay_closed(state, pool, host):
+        if pool is not None and not going and healing_judge.may_stay_closed(state, pool, host):
             continue
         if move_judge.may_stay_protected(state, host):
             continue

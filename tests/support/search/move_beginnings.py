@@ -27,14 +27,16 @@ LONGEST: Final = 20
 """The most steps that may lead up to a beginning."""
 
 
-def _rules(strategy: str) -> Rules:
+def move_rules(strategy: str, safety: Json = SAFETY) -> Rules:
+    """Return the rules of a search that also changes the strategy, damages records and forges requests."""
+
     def with_strategy(name: str) -> Rules:
-        return rules(safety=SAFETY, cooldownAfter="0s", strategy=name)
+        return rules(safety=safety, cooldownAfter="0s", strategy=name)
 
     others = (name for name in ("MoveFirst", "Surge", "Recreate") if name != strategy)
     return with_strategy(strategy)._replace(
         other_strategies=tuple(with_strategy(name).normal for name in others),
-        on_hold=rules(safety=SAFETY | HOLD_WHILE, cooldownAfter="0s", strategy=strategy).normal,
+        on_hold=rules(safety=safety | HOLD_WHILE, cooldownAfter="0s", strategy=strategy).normal,
     )
 
 
@@ -102,7 +104,7 @@ def _is_soaking(state: State) -> bool:
 @cache
 def move_beginnings() -> tuple[Beginning, ...]:
     """Return all beginnings about moves."""
-    move_first, surge = _rules("MoveFirst"), _rules("Surge")
+    move_first, surge = move_rules("MoveFirst"), move_rules("Surge")
     cart, mail = replica("cart", "old"), replica("mail", "old")
     second = sibling(replica("cart", "old"))
     replicas = successor_is_up(move_first, cart, second)

@@ -12,7 +12,7 @@ from itertools import combinations
 from tests.support.search import passes
 from tests.support.search.around import Move, Rules, cluster, helpful, operators, reprieves
 from tests.support.search.budget_keeper import Fault
-from tests.support.search.forgeries import forged_repairs, forgeries
+from tests.support.search.forgeries import forged_healing, forgeries
 from tests.support.search.state import (
     ANSWERED,
     NO_RESULTS,
@@ -43,8 +43,8 @@ def moves(state: State, rules: Rules, *, free: bool = False) -> Iterator[Move]:
 
 
 def _forgeries(state: State, rules: Rules) -> Iterator[tuple[str, Groups, Thing]]:
-    if rules.forges_repairs:
-        yield from forged_repairs(state)
+    if rules.forges_healing:
+        yield from forged_healing(state)
     if rules.other_strategies:
         yield from forgeries(state)
     if rules.without_budgets is not None and state.pool is not None:

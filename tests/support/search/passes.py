@@ -33,9 +33,9 @@ from tests.support.api.live import POD, Json
 from tests.support.search import (
     budget_judge,
     detach_judge,
+    healing_judge,
     judge,
     move_judge,
-    repair_judge,
     shared_judge,
     stop_judge,
 )
@@ -47,6 +47,7 @@ from tests.support.search.evictions import is_denied
 from tests.support.search.hands import Effect, Reads
 from tests.support.search.memo import Memo
 from tests.support.search.observations import observation
+from tests.support.search.promises import expect
 from tests.support.search.state import (
     ANSWERED,
     ATTACHING,
@@ -100,7 +101,8 @@ def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
 def _begin_lanes(state: State, request: Groups, policy: Thing | None) -> tuple[State, Flight]:
     found = _first_lane(state, request, policy, state.remembered)
     move_judge.decided(state, found.jobs)
-    repair_judge.decided(state, request, found.jobs)
+    detach_judge.decided(state, found.jobs)
+    healing_judge.decided(state, request, found.jobs)
     state = shared_judge.read(stop_judge.read(state))
     flight = Flight(WRITING, found.jobs, found.plan)
     if state.budgets is not None:
@@ -358,15 +360,26 @@ def _landed(state: State, flight: Flight, job: Job, effect: Effect) -> State:
         shared_judge.node_patched(state, effect.node)
         state = after(state, nodes=put(state.nodes, effect.node))
         judge.protected(state, effect.node)
-    judge_of_evictions = repair_judge if isinstance(job.write, EvictDeadPod) else judge_of_moves
-    for pod in effect.evicted_pods:
-        state = (detach_judge if is_detached(pod) else judge_of_evictions).evicted(state, pod)
-    for pod in effect.patched_pods:
-        state = detach_judge.patched(state, pod)
+    state = _with_pods(state, job, effect)
     if effect.deployment is not None:
         state = state._replace(deployment=effect.deployment)
     if effect.deleted_pod is not None:
         state = after(state, pods=removed(state.pods, effect.deleted_pod, now_of(state)))
+    return state
+
+
+def _with_pods(state: State, job: Job, effect: Effect) -> State:
+    """Judge what the write has done to the workloads' Pods, and return the state after it."""
+    if isinstance(job.write, EvictDeadPod):
+        return healing_judge.removed(state, job.write, effect)
+    expect(holds=effect.deleted_app is None, promise="deleted a Pod, although only healing may")
+    for pod in effect.evicted_pods:
+        detach_judge.keeps_serving(state, pod)
+        state = (detach_judge if is_detached(pod) else judge.judge_of_moves(state)).evicted(
+            state, pod
+        )
+    for pod in effect.patched_pods:
+        state = detach_judge.patched(state, pod)
     return state
 
 

@@ -14,13 +14,13 @@ from tests.support.search.around import delete_pool, helpful
 from tests.support.search.budget_keeper import budget_reads, keep
 from tests.support.search.clock import CLOCK, LAST, in_next_phase
 from tests.support.search.hands import reads
+from tests.support.search.healing_judge import is_drifted
 from tests.support.search.judge import FROZEN, left
 from tests.support.search.observations import observation
 from tests.support.search.promises import expect
-from tests.support.search.repair_judge import is_drifted
 from tests.support.search.safety_judge import is_halted, must_stay_closed, synced
 from tests.support.search.state import ANSWERED, NO_RESULTS, WRITING, State, after, shown
-from tests.support.search.things import noted
+from tests.support.search.things import Thing, noted
 
 CONSTANT: Final = 10
 """Passes after which a constant world is steady."""
@@ -28,6 +28,9 @@ LONGEST: Final = 90
 """Passes to rest, with everything that helps in between."""
 AFTERMATH: Final = 2 * 3600
 """The seconds after the last phase by which the pause of consolidation after a rotation has ended."""
+LAST_REPLACEMENT: Final = 4 * 3600
+"""The seconds after which healing no longer awaits the replacement of a dead Pod."""
+DAY: Final = 24 * 3600
 
 
 def core(state: State) -> State:
@@ -105,12 +108,25 @@ class Rest:
             return in_next_phase(state), "time passes"
         if state.budgets is not None and state.seconds < AFTERMATH:
             return state._replace(seconds=AFTERMATH), "hours pass"
+        is_marked = state.pool is not None and state.pool.note(names.HAS_DETACHED_PODS)
+        if is_marked and state.seconds < LAST_REPLACEMENT:
+            return state._replace(seconds=LAST_REPLACEMENT), "hours pass"
         return None
 
     def _at_rest(self, state: State) -> None:
         found = left(state) + budget_judge.left(state)
         expect(holds=not found, promise=f"L1: left at rest: {', '.join(found)}")
         expect(holds=not _reads_at_rest(state), promise="L2: a steady state asks")
+
+
+def _after_the_trial(state: State, pool: Thing) -> State:
+    """Return the state without its trial, which reads the new nodes for a day."""
+    if pool.note(names.TRIAL) is None or state.policy is None:
+        return state
+    later = whole_pass(state._replace(seconds=state.seconds + DAY + 1)).pool
+    assert later is not None
+    expect(holds=later.note(names.TRIAL) is None, promise="L1: the trial outlasts its day")
+    return core(state._replace(pool=noted(pool, ((names.TRIAL, None),))))
 
 
 def _reads_at_rest(state: State) -> bool:
@@ -131,6 +147,7 @@ def _reads_at_rest(state: State) -> bool:
         and keep(budget_reads(state, shown(state), state.policy), pool).has_read
     ):
         return True
+    state = _after_the_trial(state, pool)
     reader = reads(state)
     decide_lane(observation(state, shown(state)), reader, SharedLists(), passes.firing_queries)
     return bool(reader.api.looked_at)

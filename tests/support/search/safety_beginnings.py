@@ -86,12 +86,12 @@ def _awaits(name: str, completed: str, **record: Any) -> Beginning:
     return _verifying(name, _with_due(_one_surge(), "third"), completed, record)
 
 
-def _repair() -> Beginning:
+def corrected(name: str, **spec: Any) -> Beginning:
     """Return a beginning in which a canary is about to fail, and the image has changed again since."""
     world = _with_due(_one_surge(), "third")
     set_drifted(scene.named(world.claims, "new"), scene.DELETED)
     # The healthy node is due, so only the halt keeps it from being rotated.
-    return _verifying("the repair of a halt", world, TIMED_OUT, CANARY)
+    return _verifying(name, world, TIMED_OUT, CANARY, **spec)
 
 
 def _blocked_drain() -> Beginning:
@@ -160,7 +160,7 @@ def safety_beginnings() -> tuple[Beginning, ...]:
         _awaits("a lane awaits recovery", scene.DELETED),
         _awaits("a workload is broken", TIMED_OUT),
         _awaits("a workload is slow", TIMED_OUT, startups=[["ReplicaSet default/cart", 600]]),
-        _repair(),
+        corrected("a faulty node is Drifted"),
         _blocked_drain(),
         _busy(),
         _last_window("a lasting blocker", DUE),

@@ -14,6 +14,7 @@ from tests.support.objects.workloads import app_of, is_ready
 from tests.support.objects.world import DUE, YOUNG
 from tests.support.search.apps import ELSEWHERE, node_of, ready_at, unready
 from tests.support.search.clock import now_of
+from tests.support.search.detaching import has_surplus
 from tests.support.search.promises import LANES, LIFE, expect, ready
 from tests.support.search.state import State, find
 from tests.support.search.things import Thing
@@ -21,10 +22,7 @@ from tests.support.search.things import Thing
 SOAK: Final = timedelta(minutes=5)
 NEXT_WINDOW: Final = datetime.fromisoformat("2026-11-30T18:00:00Z")
 """A node that expires before this time has its last chance in the window of the search."""
-RECORDS: Final = (names.VERIFYING, names.LAST_VERIFIED)
 SETBACKS: Final = (names.VERIFICATION_FAILED, names.UNRECOVERED)
-FAILED_SUCCESSOR: Final = "new"
-"""The only new NodeClaim that is ever Drifted, and therefore the only one that a halt may rotate."""
 
 
 def is_halted(pool: Thing) -> bool:
@@ -43,7 +41,7 @@ def must_stay_closed(state: State, pool: Thing, host: Thing) -> bool:
     if is_halted(pool):
         # `synced` judges each Node that the halt adds to this list.
         is_faulty = host.name in json.loads(str(pool.note(names.VERIFICATION_FAILED))).get(
-            "faulty", ()
+            "closed", ()
         )
         return is_faulty and host.note(names.DO_NOT_DISRUPT_OWNED) is None
     return pool.note(names.FREEZE) is None and any(node_of(pod) == host.name for pod in state.jobs)
@@ -51,19 +49,20 @@ def must_stay_closed(state: State, pool: Thing, host: Thing) -> bool:
 
 def deleted(state: State, pool: Thing, claim: Thing, lane: str) -> State:
     """Judge the delete of a rotated NodeClaim, and return the state that remembers the evicted Pods."""
-    is_repair = claim.name == FAILED_SUCCESSOR
-    expect(holds=is_repair or not is_halted(pool), promise="halt: deleted in a halted pool")
+    expect(holds=not is_halted(pool), promise="halt: deleted in a halted pool")
     kills = any(node_of(pod) == claim.obj["status"]["nodeName"] for pod in state.jobs)
     expect(holds=not kills, promise="jobs: drained a Job before its last chance")
     created = claim.obj["metadata"]["creationTimestamp"]
     is_due = created < YOUNG or _condition(claim, "Drifted").get("status") == "True"
-    expect(holds=is_due or is_repair, promise="drift: deleted a node that is no longer due")
+    expect(holds=is_due, promise="drift: deleted a node that is no longer due")
     here = [pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"]]
     # No workload has more than two Pods, so the drain would leave none of them Ready.
     siblings = (other for pod in here if is_ready(pod.obj) for other in _replicas(state, pod))
     # An unready Pod does not hold up its own node, and the second Pod of a restart is a spare one.
+    # So is the replacement of a detached Pod that has been given back.
     counted = (pod for pod in siblings if pod not in here and restart_of(pod.obj) is None)
-    if down := [pod for pod in counted if not is_ready(pod.obj)]:
+    down = [pod for pod in counted if not is_ready(pod.obj)]
+    if len(down) > has_surplus(state):
         _may_force(state, datetime.fromisoformat(created) + LIFE, down)
     if _changes_image(claim):
         _waits_for_the_canary(state)
@@ -111,12 +110,9 @@ def _waits_for_the_canary(state: State) -> None:
     expect(holds=not runs_since, promise="canary: drained before the soak was over")
 
 
-def started(state: State, pool: Thing, lane: str, claim: str) -> None:
+def started(state: State, pool: Thing, lane: str) -> None:
     """Judge the start of a rotation in a lane. ``pool`` is the NodePool before the start."""
-    expect(
-        holds=claim == FAILED_SUCCESSOR or not is_halted(pool),
-        promise="halt: started in a halted pool",
-    )
+    expect(holds=not is_halted(pool), promise="halt: started in a halted pool")
     # After the accepted race of `judge.deleted`, the outcome of a rotation and its record can be lost.
     recovering = any(own == lane and _is_recovering(state, name) for own, name in state.moved)
     expect(
@@ -141,32 +137,23 @@ def synced(state: State, new: State) -> None:
     was, now = (
         json.loads(p.note(names.VERIFICATION_FAILED) or "{}") for p in (state.pool, new.pool)
     )
-    down = {app_of(pod.obj) for pod in unready(state)}
+    down = list(unready(state))
     if now and not was:
         fails = bool(down) or not all(map(ready, state.nodes))
         evidence = len(down) > 1 or (state.unproven and fails)
         expect(holds=evidence, promise="halt: began without evidence against the new nodes")
     if was and not now:
         running = {app_of(pod.obj) for pod in state.apps if is_ready(pod.obj)}
-        victims = {name for _, _, name, *_ in was["move"].get("workloads", ())}
+        victims = {name for _, _, name, *_ in was.get("workloads", ())}
         expect(holds=victims <= running, promise="halt: ended while a workload was down")
     failing = {node_of(pod) for pod in unready(state)} | {
         n.name for n in state.nodes if not ready(n)
     }
     # The node that has caused the halt by turning NotReady may be Ready again by now.
-    failing |= {now["move"].get("successor")} if now.get("node_failed") else set()
-    blamed = set(now.get("faulty", ())) - set(was.get("faulty", ()))
+    if now.get("failure") == "NodeNotReady":
+        failing.update(now["trial"]["nodes"])
+    blamed = set(now.get("closed", ())) - set(was.get("closed", ()))
     expect(holds=blamed <= failing, promise="halt: closes a healthy node")
-    for name in _broken_nodes(new) - _broken_nodes(state):
-        claim = find(state.claims, name)
-        broken = any(node_of(pod) == f"node-{name}" for pod in unready(state))
-        outdated = claim is not None and _condition(claim, "Drifted").get("status") == "True"
-        expect(holds=broken and outdated, promise="repair: of a healthy or current node")
-
-
-def _broken_nodes(state: State) -> set[str]:
-    record = None if state.pool is None else state.pool.note(names.REPAIR)
-    return set(json.loads(record)["broken"]) if record else set()
 
 
 def patched(state: State, host: Thing) -> None:
@@ -175,6 +162,11 @@ def patched(state: State, host: Thing) -> None:
     if busy and host.note(names.CLOSED_AT) is not None:
         protected = host.note(names.DO_NOT_DISRUPT) == names.TRUE
         expect(holds=protected, promise="jobs: Karpenter may consolidate a closed node")
+
+
+def may_be_unproven(state: State, claim: Thing) -> bool:
+    """Return ``State.unproven`` after the drain. Karpenter can carry out a delete that is decided."""
+    return state.unproven or (claim.uid in state.decided and _changes_image(claim))
 
 
 def without_recovered(state: State, node: str) -> frozenset[tuple[str, str]]:
@@ -188,11 +180,13 @@ def left(state: State) -> list[str]:
     pool = state.pool
     if pool is None or pool.deleting:
         return []
-    found = [key for key in pool.notes if key.endswith(RECORDS)]
+    found = [key for key in pool.notes if key.endswith(names.VERIFYING)]
     healthy = all(is_ready(pod.obj) for pod in state.apps) and all(map(ready, state.nodes))
     # Pods that have left the NodePool say nothing about its nodes.
     here = all(node_of(pod) != ELSEWHERE for pod in state.apps)
-    if is_halted(pool) and healthy and here and state.policy is not None:
+    # Nor does it clear a bad image that a detached Pod, which has been given back, works on its old node.
+    is_cleared = healthy and here and not state.has_bad_image
+    if is_halted(pool) and is_cleared and state.policy is not None:
         found.append("a halt, although every Pod and Node is Ready")
     return found
 
