@@ -87,8 +87,8 @@ MUTANTS = (
             ),
             Substitution(
                 "hooks/rotation/trust/verify/lanes.py",
-                "review = _verify_at_once(view, policy)",
-                "review = Review()",
+                "return _verify_at_once(view, policy)",
+                "return Review()",
             ),
         ),
     ),

@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.soak.lanes.storm import (
     DEAD,
+    DETACHES,
     MOVED,
     SHARED,
     URGENT,
@@ -34,6 +35,12 @@ def test_no_invariant_breaks_while_dead_pods_are_evicted() -> None:
     broken, counted = weather(7, DeadPodStorm)
     assert broken == []
     assert counted[DEAD] > 0
+
+
+def test_no_invariant_breaks_while_only_pods_are_detached() -> None:
+    broken, counted = weather(1)
+    assert broken == []
+    assert counted[DETACHES] > 0
 
 
 def test_no_invariant_breaks_while_a_move_is_stopped() -> None:

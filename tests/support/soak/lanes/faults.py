@@ -43,8 +43,13 @@ def _is_eviction(request: transport.Request) -> bool:
     return request.url.endswith("/eviction")
 
 
+def _takes_a_pod(request: transport.Request) -> bool:
+    """Return whether the call may evict, delete or detach a Pod."""
+    return request.method != "GET" and "/pods/" in request.url
+
+
 def _is_guarded(request: transport.Request) -> bool:
-    return request.method == "DELETE" or _is_eviction(request)
+    return request.method == "DELETE" or _takes_a_pod(request)
 
 
 def _is_taint(request: transport.Request) -> bool:
@@ -56,7 +61,7 @@ def _is_taint(request: transport.Request) -> bool:
 class FaultyStage(DirectStage):
     """Each fault hits ``chance`` of the calls; ``meddle`` may be called right before a patch.
 
-    No user acts between a guard's last read and its delete or eviction, because neither can have a
+    No user acts between a guard's last read and its delete, eviction or detach, because none can have a
     precondition on another object. ``test_late_changes.py`` tests what follows from such a change.
     """
 
@@ -69,7 +74,7 @@ class FaultyStage(DirectStage):
         self._last: dict[str, tuple[datetime, Object]] = {}
         self._late: list[Callable[[], object]] = []
         self.evictions: set[int] = set()
-        """The revisions that were written while the API server handled a hook server's eviction."""
+        """The revisions that a hook server's evictions, deletions and patches of Pods have written."""
         self._thread = current_thread()
         self._overtaken: list[transport.Request] = []
         """The calls that are on their way while the other replica syncs."""
@@ -148,7 +153,7 @@ class FaultyStage(DirectStage):
         if request.method == "GET":
             return super().call_api(request)
         is_drawn = request.method == "PATCH" and self._befalls("operator in between", 2)
-        if is_drawn and not any(map(_is_guarded, self._overtaken)):
+        if is_drawn and not any(map(_is_guarded, (request, *self._overtaken))):
             self.meddle()
         if self._late and self._befalls("late call of the other replica", 2):
             self._overtaken.append(request)
@@ -159,7 +164,7 @@ class FaultyStage(DirectStage):
             self._touch(KINDS[plural], name)
         before = self.cluster.store.revision
         answer = super().call_api(request)
-        if _is_eviction(request):
+        if _takes_a_pod(request):
             self.evictions.update(range(before + 1, self.cluster.store.revision + 1))
         if self._befalls("server killed", 0.5):
             raise _Killed

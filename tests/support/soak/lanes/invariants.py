@@ -22,6 +22,7 @@ from noderotation.simulator.verdict.operators import forbidden_stay, operators_m
 from noderotation.simulator.verdict.order import cooldown_kept
 from noderotation.simulator.verdict.policies import specs_over
 from noderotation.simulator.verdict.queries import (
+    DETACHED,
     DO_NOT_DISRUPT,
     MOVE,
     POOL_LABEL,
@@ -47,6 +48,7 @@ from noderotation.simulator.verdict.workloads import (
     replacement_first,
     workloads_on,
 )
+from tests.support.scenarios.usable import is_work
 from tests.support.soak.lanes.operators import Operators
 
 
@@ -154,19 +156,26 @@ def _leaves_a_gap(moment: Moment) -> bool:
 
 
 def evictions_are_allowed(changes: Sequence[Change], evictions: Collection[int]) -> list[str]:
-    """Check that noderotation evicts only the Pods of a move that no user has stopped, or failed Pods.
+    """Check that noderotation takes only the Pods of a move that no user has stopped, or failed Pods.
 
-    ``evictions`` has the revisions of noderotation's evictions, because a history shows no authors.
+    ``evictions`` has the revisions of noderotation's writes to Pods, because a history shows no authors.
     """
     found = []
     for moment in replay(changes):
         change = moment.change
         if change.kind != "Pod" or change.revision not in evictions or moment.before is None:
             continue
-        if is_leaving(moment.before) or not is_leaving(change.object):
+        if is_leaving(moment.before) or not is_work(moment.before):
+            continue
+        is_detach = label(change.object, DETACHED) and not label(moment.before, DETACHED)
+        if not is_detach and not is_leaving(change.object):
+            continue
+        # Healing has judged such a Pod when it detached it.
+        if label(moment.before, DETACHED) and not is_ready(moment.before):
             continue
         if why := _why_not_evictable(moment.world, moment.before):
-            found.append(f"evictions_are_allowed: {change.name} was evicted although {why}")
+            taken = "detached" if is_detach else "stopped"
+            found.append(f"evictions_are_allowed: {change.name} was {taken} although {why}")
     return found
 
 
@@ -194,7 +203,7 @@ def _why_not_evictable(world: World, pod: Object) -> str:
 
 
 def _why_not_dead(world: World, pod: Object) -> str:
-    """Return why a repair must not evict the Pod, whose node is not being moved."""
+    """Return why healing must not take the Pod, whose node is not being moved."""
     claims = world["NodeClaim"].values()
     claim = next((one for one in claims if node_of(one) == pod["spec"].get("nodeName")), None)
     if claim is None or is_ready(pod) or not has_condition(claim, "Drifted"):

@@ -100,7 +100,6 @@ def resume(driver: RotationDriver) -> None:
     removed: Object = {}
     if annotation(pool, names.VERIFICATION_FAILED):
         removed[names.VERIFICATION_FAILED] = None
-        removed[names.LAST_VERIFIED] = None
     returned = {each["claim"] for each in returns_of(pool)}
     if returned and returned.isdisjoint(anchors(pool).values()):
         removed[names.RETURNS] = None

@@ -18,6 +18,7 @@ from noderotation.simulator.verdict.queries import (
     annotation,
     has_condition,
     is_ready,
+    label,
     lane_key,
     record_in,
 )
@@ -56,6 +57,7 @@ SURGE = {"readyTimeout": "60s", "retryBackoff": "10s", "failurePause": "5s"}
 MOVED = "rotations with MoveFirst"
 WENT_BACK = "moves that went back"
 DEAD = "evictions of dead Pods"
+DETACHES = "detached Pods"
 URGENT = "urgent requests onto a bad image"
 SHARED = "storms with a shared workload, by number of NodePools:"
 _MOST_LANES = 4
@@ -195,7 +197,7 @@ class Storm:
             and one.no_placeholder()
             and not any(annotation(claim, STATE) for claim in self._claims(one))
             for one in self._drivers
-        )
+        ) and not self._stage.api.find("Pod", labelSelector=names.DETACHED)
 
     def _claims(self, driver: RotationDriver) -> list[Object]:
         return self._stage.api.find("NodeClaim", labelSelector=f"{POOL_LABEL}={driver.pool}")
@@ -212,6 +214,8 @@ class Storm:
 class MoveStorm(Storm):
     """A storm with the MoveFirst strategy, in which several workloads share a node."""
 
+    _detaches = False
+
     @override
     def _draw_strategy(self) -> Object:
         # A move must be able to go back within a storm, which lasts three minutes.
@@ -219,7 +223,7 @@ class MoveStorm(Storm):
             "recoveryTimeout": self._lot.choice(("8s", "15s")),
             "canarySoak": self._lot.choice(("0s", "0s", "5s")),
         }
-        return {"strategy": "MoveFirst", "safety": SAFETY | timers}
+        return {"strategy": "MoveFirst", "safety": SAFETY | timers | {"detachPods": self._detaches}}
 
     @override
     def _draw_small_apps(self, pools: list[str]) -> list[Object]:
@@ -293,6 +297,8 @@ class MoveStorm(Storm):
                 last[change.name, record["started"]] = record
             is_new_event = change.kind == "Event" and change.type == "ADDED"
             counted[DEAD] += is_new_event and change.object["reason"] == "DeadPodEvicted"
+        detached = {one.name for one in self._stage.changes if label(one.object, names.DETACHED)}
+        counted[DETACHES] = len(detached)
         for record in last.values():
             if "returned" in record:
                 counted[WENT_BACK] += 1
@@ -344,6 +350,8 @@ class UrgentStorm(MoveStorm):
 class DeadPodStorm(MoveStorm):
     """A storm that begins with a new image, after a Pod of each NodePool has died."""
 
+    _detaches = True
+
     @override
     def rage(self, turns: int) -> None:
         for driver in self._drivers:
@@ -354,6 +362,12 @@ class DeadPodStorm(MoveStorm):
             self._requested_launches[driver.pool] += len(self._due[driver.pool])
             publish_an_image(driver)
         super().rage(turns)
+
+
+class DetachingStorm(MoveStorm):
+    """A storm with ``detachPods``. With the graceful drain, a move detaches each only Pod."""
+
+    _detaches = True
 
 
 class WideStorm(MoveStorm):
@@ -419,6 +433,11 @@ def begins_urgently(seed: int) -> bool:
     return seed % 10 == 9
 
 
+def detaches(seed: int) -> bool:
+    """Return whether the seed has a :class:`DetachingStorm`, as every fifth seed with MoveFirst does."""
+    return seed % 10 == 1
+
+
 def moves_first(seed: int) -> bool:
     """Return whether the storm with this seed has the MoveFirst strategy."""
     return seed % 2 == 1
@@ -442,9 +461,10 @@ def weather(seed: int, like: type[MoveStorm] | None = None) -> tuple[list[str], 
         if like is not None:
             storm = like(stage, lot, _draw_move_deeds(lot))
         elif moves_first(seed):
-            if lot.random() < 0.3:
+            if lot.random() < 0.3 or detaches(seed):
                 servers.callback(install_graceful_drain(stage, protect_last_replica=True).die)
             kind = UrgentStorm if begins_urgently(seed) else MoveStorm
+            kind = DetachingStorm if detaches(seed) else kind
             storm = kind(stage, lot, _draw_move_deeds(lot))
         else:
             storm = Storm(stage, lot, lot.sample(DEEDS, lot.randint(2, 6)))
