@@ -3,10 +3,11 @@
 A Pod stays detached only while a stored record needs it: a move of its workload is in progress, or healing
 awaits its replacement. So no way of ending a move needs its own cleanup.
 
-The Pods are listed only while a move ends badly or healing is under way. The NodePool's ``has-detached-pods``
+The Pods are listed only while a move or healing is under way. The NodePool's ``has-detached-pods``
 annotation outlasts those records until the last Pod is back.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -29,34 +30,31 @@ _DETACHED: Final = Selector(match_expressions=(Requirement(names.DETACHED, "Exis
 
 def with_detached_pods(view: View, decision: Decision) -> Decision:
     """Return the decision with the writes that give detached Pods back to their ReplicaSets."""
-    spare = {pod.key: pod for pod in decision.spare_pods}
+    left: list[Pod] = []
     # The last lane of a sync looks after the whole NodePool.
     if view.obs.last_turn:
-        must_look = _is_healing(view) or any(_ends_badly(view, c) for c in view.obs.claims)
+        must_look = _is_healing(view) or any(claim.has_begun_move for claim in view.obs.claims)
         if must_look or view.pool.has_detached_pods:
             try:
-                spare |= {pod.key: pod for pod in _left_behind(view)}
-                must_look = must_look or bool(spare)
+                left = [pod for pod in _left_behind(view) if pod not in decision.spare_pods]
+                must_look = must_look or bool(left)
             except ReadError:
                 must_look = True
         if must_look != view.pool.has_detached_pods:
             mark = {names.HAS_DETACHED_PODS: names.TRUE if must_look else None}
             decision = replace(decision, annotations={**decision.annotations, **mark})
-    restores = (RestorePod(p.namespace, p.name, _is_replaced(view, p)) for p in spare.values())
-    return replace(decision, writes=(*decision.writes, *restores))
+    # The decision's writes may erase the last record that would make a later sync look for those Pods.
+    writes = (*_restores(view, left), *decision.writes, *_restores(view, decision.spare_pods))
+    return replace(decision, writes=writes)
+
+
+def _restores(view: View, pods: Sequence[Pod]) -> list[RestorePod]:
+    return [RestorePod(pod.namespace, pod.name, _is_replaced(view, pod)) for pod in pods]
 
 
 def _is_healing(view: View) -> bool:
     undecided = (each for each in view.pool.evictions if each.is_undecided(view.now))
     return any(each.workload.kind == names.DEPLOYMENT_KIND for each in undecided)
-
-
-def _ends_badly(view: View, claim: Claim) -> bool:
-    """Return whether the node's move will not end with a drain, which would take its detached Pods along."""
-    if not claim.is_moving:
-        return False
-    move = _running_move(view.pool.lane_of(claim.name), claim)
-    return move is None or not move.is_advancing
 
 
 def _running_move(lane: Lane, claim: Claim | None) -> MoveState | None:

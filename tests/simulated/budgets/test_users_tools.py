@@ -130,7 +130,7 @@ def test_an_edit_during_a_halt_gives_no_node_the_bad_image(governed: Managed, ed
     stage.drift()
     stage.pause(30)
     revision = claim.revision._replace(nodepool_hash=stage.marks()[names.NODEPOOL_HASH_ANNOTATION])
-    halt = replace(HALT, at=stage.now(), move=replace(HALT.move, new=revision))
+    halt = replace(HALT, at=stage.now(), trial=replace(HALT.trial, new=revision))
     stage.mark(names.VERIFICATION_FAILED, to_annotation(halt))
     spec = stage.api.get("RotationPolicy", "nightly")["spec"]
     if edit == "rename":

@@ -238,7 +238,9 @@ def test_a_broken_workload_is_evidence_for_a_halt(stored: Cluster) -> None:
 
     assert halts(stored)
     # Either record puts the workload's node on trial.
-    assert not halts(_without(_without(stored, "unrecovered"), "watched"))
+    unaware = _without(stored, "unrecovered")
+    unaware.pool["metadata"]["annotations"].pop(PREFIX + "watched", None)
+    assert not halts(unaware)
 
 
 @each("old shortage", since=(0, 4))

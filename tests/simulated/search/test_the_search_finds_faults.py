@@ -535,7 +535,7 @@ HEALING_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...
     "healing: detached a Pod without detachPods": (
         _MAY_RECOVER,
         1,
-        ((apply, "policy_detaches", _yes),),
+        ((apply, "policy_allows", _yes),),
     ),
     "detach: gave up on a Pod before its replacement was Ready": (
         _MAY_RECOVER,

@@ -114,6 +114,11 @@ def test_a_dead_pod_that_its_pdb_keeps_is_deleted_after_the_event(live: Live) ->
     assert is_deleted(live)
 
 
+def test_a_forged_policy_cannot_shorten_the_time_after_which_a_pod_is_dead(live: Live) -> None:
+    hang(pod_of(live), "2026-11-29T19:46:00Z")
+    assert send(live, replace(DELETE, timeout=timedelta(minutes=1))) == []
+
+
 CHANGES: dict[str, Callable[[Live], object]] = {
     "it is Ready": lambda live: set_ready(pod_of(live), EVENING),
     "it has time left": lambda live: hang(pod_of(live), "2026-11-29T19:46:00Z"),
