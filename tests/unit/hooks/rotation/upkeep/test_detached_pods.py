@@ -76,7 +76,6 @@ def sweep(pods: Sequence[Pod], pool: Pool, claim: Claim = NEW, **world: Any) -> 
     ("pool", "claim"),
     [
         pytest.param(POOL, NEW, id="idle"),
-        pytest.param(ROTATING, moving(), id="a move that advances"),
         pytest.param(evicted(replace(DECIDED, workload=DB)), NEW, id="a StatefulSet is healed"),
     ],
 )
@@ -88,6 +87,7 @@ def test_no_pods_are_listed_while_none_can_be_left_behind(pool: Pool, claim: Cla
     ("pool", "claim"),
     [
         pytest.param(evicted(DECIDED), NEW, id="a Deployment is healed"),
+        pytest.param(ROTATING, moving(), id="a move advances"),
         pytest.param(ROTATING, moving(returned=NOW), id="a move goes back"),
         pytest.param(ROTATING, moving(stopped=NOW), id="a move has stopped"),
         pytest.param(POOL, moving(), id="a move has lost its lane"),
@@ -156,6 +156,7 @@ def test_a_dead_pod_whose_replacement_has_not_helped_is_given_back_and_not_evict
 @pytest.mark.parametrize(
     ("claim", "writes"),
     [
+        pytest.param(moving(), (), id="it advances"),
         pytest.param(moving(returned=NOW), (), id="it goes back"),
         pytest.param(moving(stopped=NOW), (), id="it has stopped"),
         pytest.param(moving(ended="MoveReturned"), (RESTORE,), id="it has ended"),
