@@ -9,6 +9,7 @@ import pytest
 
 from hooks.rotation.healing.rules import MAX_WORKLOADS, Diagnosis, Evidence, Examiner
 from hooks.rotation.health.drift import is_outdated
+from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.healing import Eviction, Removal
 from hooks.rotation.model.moves import FailedWorkload, MoveState, Return, Returns
 from hooks.rotation.model.nodes import Node
@@ -17,7 +18,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import LIST_LIMIT, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verdicts import Cause
-from hooks.rotation.state.workloads import workload_key
 from tests.support.objects.lanes import with_lane
 from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, app, pod
 from tests.support.rotation.observations import observed
@@ -68,9 +68,10 @@ def cures(*pods: Pod, **world: Any) -> dict[str, Evidence]:
     return {cure.dead.pod.name: cure.evidence for cure in diagnosis.cures}
 
 
-def removal(dead: Pod, *others: Pod, **world: Any) -> Removal | None:
+def removal(dead: Pod, /, *others: Pod, **world: Any) -> Removal | None:
     """Return how the first Pod is removed. The Deployment ``api`` exists, and its Pods may be detached."""
-    world = {"policy": DETACHING, "controllers": {"api": Controller(app("api"), 2)}} | world
+    world.setdefault("policy", DETACHING)
+    world.setdefault("controllers", {"api": Controller(app("api"), 2)})
     diagnosis = diagnose(dead, *others, **world)
     assert diagnosis.kept == []
     return next((cure.removal for cure in diagnosis.cures if cure.dead.pod == dead), None)
