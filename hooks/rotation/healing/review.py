@@ -82,12 +82,15 @@ def _turn_length(view: View) -> timedelta:
 
 
 def _is_in_use(view: View, policy: Policy) -> bool:
-    """Return whether Drifted nodes wait for noderotation, and their Pods would get a better node."""
-    if policy.dry_run or not policy.delays_drift:
+    """Return whether Drifted nodes may have to wait, and their Pods would get a better node."""
+    if policy.dry_run:
         return False
-    # While new nodes are faulty, the Drifted ones are needed for new Pods.
     halt = halt_of(view.pool, policy)
-    return halt is None or is_corrected(view.obs, halt)
+    if halt is None:
+        return policy.delays_drift
+    # While new nodes are faulty, the Drifted ones are needed for new Pods. After the correction, the user's
+    # own disruption budgets may keep Karpenter from replacing the faulty nodes, whatever the policy says.
+    return is_corrected(view.obs, halt)
 
 
 def _eligible(view: View, policy: Policy) -> list[Claim]:

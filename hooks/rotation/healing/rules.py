@@ -36,6 +36,7 @@ from hooks.rotation.health.verdict import (
     judge,
     time_needed_to_start,
 )
+from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.healing import KeptPod, Removal
@@ -49,7 +50,6 @@ from hooks.rotation.move.terms import PATIENCE_BESIDE_HEALTHY_PODS
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.present.workloads import moves_in_progress, time_to_start
 from hooks.rotation.state.halt import halt_of, may_replace_during_halt
-from hooks.rotation.state.workloads import workload_key
 
 MAX_WORKLOADS: Final = 15
 """How many workloads with dead Pods one sync reads."""

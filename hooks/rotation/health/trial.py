@@ -29,6 +29,7 @@ from hooks.rotation.health.verdict import (
     time_needed_to_start,
 )
 from hooks.rotation.health.versions import is_restarted_since, version_hash
+from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.durations import ALWAYS, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -285,6 +286,7 @@ class Hearing:
                 judge(e, self.now, Terms(timeout)).is_healthy for e in neighbours
             ),
             changes_revision=self.trial.changes_revision,
+            is_slow_anywhere=workload_key(pod) in dict(self.pool.slow_anywhere),
         )
 
     def _fails_alike(

@@ -10,6 +10,7 @@ from hooks.rotation.health.departures import Departure
 from hooks.rotation.health.recovery import startup_allowance
 from hooks.rotation.health.verdict import MAX_STARTUP, is_unsteady, time_needed_to_start
 from hooks.rotation.health.versions import version_hash, workload_hash
+from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import MovingWorkload, Stake
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -18,7 +19,6 @@ from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.move.progress import is_counted, read_members
 from hooks.rotation.move.terms import slow_anywhere
-from hooks.rotation.state.workloads import workload_key
 
 _CRASHES_BEFORE_A_MOVE: Final = timedelta(hours=1)
 """How recently a Pod must have crashed again on the old node, for a crash after its move to be excused."""
@@ -201,7 +201,7 @@ def _scout_order(
         is_outage,
         record.was_unsteady,
         record.stake,
-        # The return of a detached Pod starts no Pod on the old node, so it shows less about a failure.
+        # The return of a detached Pod starts no Pod on the old node, which could show the app's own fault.
         is_refused,
         record.limit,
         is_stateful,

@@ -55,7 +55,8 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
     if handed_over := halt_to_take_over(view, policy):
         halt = _with_failure(halt, handed_over)
     elif in_force is not None:
-        upkeep += review_halt(view, policy, in_force)
+        # The halt's own Warning says what is down.
+        upkeep = review_halt(view, policy, in_force)
     else:
         found = review_trial(view, policy, decision, review, broken)
         trial = found.trial

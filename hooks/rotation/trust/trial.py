@@ -130,7 +130,7 @@ def _survey(view: View, hearing: Hearing, stored: Trial | None, turn: int) -> Tr
     if stored is not None:
         pods = (pod for node in nodes for pod in hearing.reader.pods_on(node))
         failing = list(dict.fromkeys(each.pod.node_name for each in failures))[:_MAX_LISTED]
-        listed = {*failing, *first_and_last(hearing.trial.nodes or nodes)}
+        listed = {*failing, *first_and_last(hearing.others)}
         stored = replace(
             stored,
             nodes=tuple(node for node in hearing.others if node in listed),
@@ -241,7 +241,13 @@ def _start_of_rollout(view: View, old: Sequence[Claim]) -> datetime:
 
 def _left_to_the_trial(view: View, failures: Sequence[FailingPod]) -> list[FailingPod]:
     """Return the failures without those that a move judges, or has judged."""
-    moving = {e.workload.identity for _, move in moves_in_progress(view) for e in move.workloads}
+    # The NodePool says whether a move has begun. A stale NodeClaim may still lack the record of the move.
+    draining = {claim.name for claim in view.obs.claims if claim.deleting}
+    moves = (
+        e.to_verify for e in view.pool.active_lanes if e.moves_first and e.anchor not in draining
+    )
+    moving = {each.identity for record in filter(None, moves) for each in record.workloads}
+    moving |= {e.workload.identity for _, move in moves_in_progress(view) for e in move.workloads}
     returned = {
         (entry.successor, each.identity)
         for entry in view.pool.returns.standing

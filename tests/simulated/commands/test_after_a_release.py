@@ -76,6 +76,7 @@ def test_status_names_the_release_and_resume_causes_no_outage() -> None:
         release("app", "Deployment", "1s", HOUR + 2 * MINUTE),
         at(HOUR + 40 * MINUTE, look_and_resume),
         until=8 * HOUR,
+        safety={"detachPods": False},
     )
     run = play(cluster, make_stage=make_stage)
     assert hosts(run, "app") == old_nodes(run)

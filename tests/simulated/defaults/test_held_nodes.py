@@ -89,6 +89,7 @@ def test_the_reads_do_not_grow_with_the_nodepool(
 ) -> None:
     monkeypatch.setattr(held_nodes, "MAX_NODES", 1)
     monkeypatch.setattr(review, "MAX_EXAMINED", 1)
+    monkeypatch.setattr("hooks.rotation.trust.trial.MAX_SURVEYED", 1)
     drifted_pool(stage, apps=6)
     assert len(stage.held_nodes()) == 6
     stage.calls.clear()

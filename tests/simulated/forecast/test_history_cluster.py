@@ -202,7 +202,7 @@ def test_a_failed_verification_its_halt_and_the_resume_are_recorded(
         driver.reported("RotationHalted", driver.pool)
         stage.pause(60)
         assert "NodePool api was halted, and has not resumed." in ask("history")
-        assert "did not recover: Deployment" in ask(f"history --node {old}")
+        assert "Deployment default/api-0 failed on new nodes" in ask(f"history --node {old}")
         stage.restart(gracefully=False)
         if by_hand:
             removal = {"metadata": {"annotations": {names.VERIFICATION_FAILED: None}}}
@@ -211,7 +211,8 @@ def test_a_failed_verification_its_halt_and_the_resume_are_recorded(
             set_image(driver.world, None)
         stage.pause(300)
         history = json.loads(ask("history -o json"))
-        failed, halt = history["incidents"]
+        failed, halt, *healed = history["incidents"]
+        assert ["Dead Pods of" in each["message"] for each in healed] == ([] if by_hand else [True])
         assert (failed["type"], failed["nodeClaim"], halt["type"]) == (
             "VerificationFailed",
             old,
@@ -219,7 +220,7 @@ def test_a_failed_verification_its_halt_and_the_resume_are_recorded(
         )
         assert halt["resumedAt"] > halt["at"]
         assert ("have recovered" in halt.get("resumeMessage", "")) is not by_hand
-        assert history["records"][-1]["reason"] == ("Requested" if by_hand else "Trial")
+        assert history["records"][-1]["reason"] == "Requested"
         assert "1 failed verification and 1 halt" in ask("report")
 
 

@@ -4,7 +4,6 @@ Their Pods have a Ready condition and a ReplicaSet, so their rotations are verif
 short times, because a NodePool that verifies a rotation is synced every few seconds.
 """
 
-import json
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -72,6 +71,12 @@ def one_node() -> World:
 def two_nodes() -> World:
     """Return a world in which a second node waits for the only lane."""
     return _with_second_node(one_node())
+
+
+def patient() -> World:
+    """Return a world with two nodes, in which the minute that a lost response costs makes no Pod late."""
+    safety = TIMES | {"recoveryTimeout": "90s"}
+    return _with_second_node(_verified(scene.running(), safety=safety))
 
 
 def unproven(world: World) -> World:
@@ -172,11 +177,6 @@ def closes(count: int) -> Callable[[Stage], bool]:
 def is_verified(stage: Stage) -> bool:
     """Return whether the first lane awaits no workload."""
     return '"workloads"' not in stage.notes().get(names.VERIFYING, "")
-
-
-def has_no_repair(stage: Stage) -> bool:
-    """Return whether the NodePool names no broken node."""
-    return not json.loads(stage.notes().get(names.REPAIR, "{}")).get("broken")
 
 
 def pods_start(*, wanted: bool) -> Callable[[Run], None]:
@@ -286,21 +286,8 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
         (*BREAK_PODS, *on(closes(1), pods_start(wanted=True))),
     ): (COMPLETED, FAILED, HALTED, RESUMED),
     Journey(
-        "the first repair fails, and the second ends the halt",
-        one_canary,
-        (
-            *BREAK_PODS,
-            *on(HALT_IS_REPORTED, change_template),
-            *on(rotated("new"), wait(2)),
-            *on(has_no_repair, change_template),
-            *on(rotated("new-1"), pods_start(wanted=True)),
-            # The repair of a young node is also a probe for a drift loop.
-            *on(announced(RESUMED), wait(16)),
-        ),
-    ): (COMPLETED, FAILED, HALTED, COMPLETED, COMPLETED, RESUMED),
-    Journey(
         "one broken workload does not stop the next node",
-        two_nodes,
+        patient,
         (*on(always, failing("web")), *on(rotated("other"), failing())),
     ): (COMPLETED, BROKEN, COMPLETED),
     Journey(

@@ -36,7 +36,7 @@ def _judge(seed: int, *, exact: bool, story: bool) -> Result | str:
             stories = (f"{setup.value}:\n{_story(run)}" for setup, run in runs.items())
             click.echo("\n".join((str(cluster), *stories)))
         good = with_good_image(cluster)
-        return result_of(runs, good and play(good, exact=exact))
+        return result_of(runs, None if good is None else play(good, exact=exact))
     except Exception:  # noqa: BLE001
         return f"seed {seed} has no result: {traceback.format_exc()}"
 

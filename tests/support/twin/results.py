@@ -83,6 +83,7 @@ def result_of(runs: Mapping[Setup, Timeline], with_good_image: Timeline | None =
     requested = sum(amounts_of(each)["cpu"] for each in requests)
     allocatable = sum(amounts_of(node["status"]["allocatable"])["cpu"] for node in nodes)
     unfinished = unfinished_business(ours) if cluster.group.is_ordinary else []
+    anyway = None if with_good_image is None else sum(missing_pod_hours(with_good_image).values())
     return Result(
         seed=cluster.seed,
         group=cluster.group.value,
@@ -103,8 +104,7 @@ def result_of(runs: Mapping[Setup, Timeline], with_good_image: Timeline | None =
         stopped_by_day=len(healthy_pods_stopped_by_day(ours)),
         hours_to_patch=hours_to_patch_movable_nodes(ours),
         missed_page=has_missed_a_page(ours),
-        missing_with_good_image=with_good_image
-        and sum(missing_pod_hours(with_good_image).values()),
+        missing_with_good_image=anyway,
     )
 
 

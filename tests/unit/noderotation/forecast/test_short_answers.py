@@ -6,7 +6,7 @@ import re
 import pytest
 
 from hooks.protocol.core import parse_pod
-from hooks.rotation.state.workloads import workload_key
+from hooks.rotation.health.workload_keys import workload_key
 from tests.support.commands.screens import on_one_screen
 from tests.support.forecast.dumps import (
     KEPT,

@@ -7,13 +7,13 @@ import pytest
 
 from hooks import names
 from hooks.rotation.health.versions import version_hash
+from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.writes import EvictPods
 from hooks.rotation.move.guard import may_evict
-from hooks.rotation.state.workloads import workload_key
 from tests.support.api.live import NODE, Json
 from tests.support.journeys.stopped_moves import JudgedMove, before_each_sync
 from tests.support.journeys.surroundings import later

@@ -12,6 +12,7 @@ import pytest
 from hooks.cluster.events import event_body
 from hooks.protocol.core import parse_pod
 from hooks.rotation.context import View
+from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.healing import Healing, KeptPod
 from hooks.rotation.model.moves import FailedWorkload, MoveState, MovingWorkload, Return, Returns
 from hooks.rotation.model.nodes import ABORTED_BY_USER
@@ -29,7 +30,6 @@ from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import affected_workloads
 from hooks.rotation.reports.safety_events import failed_trial_event, halted_event
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.state.workloads import workload_key
 from noderotation.forecast.model.engine.fleet import Fleet
 from tests.support.forecast.dumps import (
     NOW,
