@@ -103,6 +103,8 @@ def test_a_repair_replaces_the_dead_pods_and_stops_no_working_one(stored: Cluste
         working = filter(is_serving, cluster.stored_pods("shop-0"))
         assert set(map(uid_of, cluster.pods("shop-0"))) >= set(map(uid_of, working))
         assert "RotationStarted" not in cluster.reasons()
+        closed = [each for each in cluster.api.find("Node") if PREFIX + "closed" in labels_of(each)]
+        assert list(map(name_of, closed)) == []
 
 
 @each("old drift|only windows")

@@ -16,7 +16,8 @@ from structlog.testing import capture_logs
 from tests.support.api.kubeconfigs import kubeconfig
 from tests.support.api.live import CLAIM, NODE, POD, POOL
 from tests.support.compatibility import releases
-from tests.support.compatibility.clusters import Cluster, Json
+from tests.support.compatibility.as_stored import FAULTY_NODE, Halted
+from tests.support.compatibility.clusters import Cluster, Json, read
 from tests.support.compatibility.marks import EXCLUDED, PREFIX, left, note
 from tests.support.compatibility.program import says
 from tests.support.compatibility.rotations import POLICIES
@@ -25,7 +26,7 @@ from tests.support.compatibility.safeguards import Guarded
 from tests.support.forecast.served import serving
 from tests.support.journeys.surroundings import edit_template, later
 from tests.support.objects import pulls
-from tests.support.objects.workloads import set_ready
+from tests.support.objects.workloads import app_of, is_ready, set_ready
 
 pytestmark = pytest.mark.long
 
@@ -56,9 +57,9 @@ def _verifying(stored: Cluster) -> Json:
     return _record(stored, POOL, "api", "verifying")
 
 
-def _with_failing_pods(stored: Cluster) -> Guarded:
+def _with_failing_pods(stored: Cluster, kind: type[Guarded] = Guarded) -> Guarded:
     """Return a continuation in which the moved Pods do not become Ready."""
-    course = Guarded(stored)
+    course = kind(stored)
     course.around.pods_start = False
     # The tests of 0.3.0 moved a Pod without recreating it, which a real cluster cannot do.
     moved = course.cluster.objects[POD]["default/web-of-old"]
@@ -87,16 +88,73 @@ def test_a_halt_outlasts_the_deletion_of_the_workload_and_a_template_edit(stored
     assert _sync(course, 4, seconds_apart=60) == ["RotationHalted"]
 
 
+def _after_an_edit_that_has_not_helped(stored: Cluster) -> Guarded:
+    course = _with_failing_pods(stored, Halted)
+    _sync(course, 2)
+    edit_template(course.cluster)
+    assert _sync(course, 15, seconds_apart=10) == ["RotationHalted"]
+    assert course.cluster.evicted == (f"web-of-old from {FAULTY_NODE}",)
+    assert course.cluster.objects[CLAIM].keys() == {"new", "new-1", "other", "young"}
+    return course
+
+
 @every_halt
-def test_each_template_edit_gets_one_trial_until_the_workload_runs(stored: Cluster) -> None:
-    course, expected = _with_failing_pods(stored), ["RotationHalted"]
-    for latest in ("new-1", "new-2"):
-        edit_template(course.cluster)
-        expected += ["RotationStarted", "RotationCompleted"]
-        assert _sync(course, 20, seconds_apart=10) == expected
-        assert course.cluster.objects[CLAIM].keys() == {latest, "other", "young"}
+def test_a_template_edit_replaces_the_dead_pod_whose_recovery_ends_the_halt(
+    stored: Cluster,
+) -> None:
+    course = _after_an_edit_that_has_not_helped(stored)
     course.around.pods_start = True
-    assert _sync(course, 4) == [*expected, "RotationResumed", "NodeReopened", "RotationStarted"]
+    assert _sync(course, 5)[1:] == ["RotationResumed", "NodeReopened", "RotationStarted"]
+
+
+@every_halt
+def test_an_edited_template_is_tested_by_a_rotation_only_in_the_next_window(
+    stored: Cluster,
+) -> None:
+    course = _after_an_edit_that_has_not_helped(stored)
+    assert "RotationResumed" not in _sync(course, 4, seconds_apart=5 * 3600)
+    course.cluster.now = "2026-11-30T18:00:00Z"
+    assert {"RotationResumed", "RotationStarted"} <= set(_sync(course, 5))
+
+
+def _is_halted_without_a_fix(stored: Cluster) -> bool:
+    pool = stored.objects[POOL]["api"]
+    return bool(note(pool, "verification-failed")) and not note(pool, "repair")
+
+
+@each("broken workloads|trial by day", _is_halted_without_a_fix, since=(0, 7), read=read)
+def test_a_halt_stays_through_the_next_window_and_ends_with_the_recovery(stored: Cluster) -> None:
+    course = _with_failing_pods(stored)
+    assert set(_sync(course, 14, seconds_apart=2 * 3600)) == {"RotationHalted"}
+    halt = json.loads(course.cluster.notes()[PREFIX + "verification-failed"])
+    released = _record(stored, POOL, "api", "verification-failed")
+    assert (halt["count"], halt["at"]) == (released["count"], released["at"])
+    assert note(course.cluster.objects[NODE][FAULTY_NODE], "closed-at")
+
+    course.around.pods_start = True
+    assert course.to_rest().endswith("over")
+    assert course.told().count("RotationResumed") == 1
+    assert note(course.cluster.pool, "verification-failed") is None
+
+
+@each(
+    "trial|trial by day",
+    lambda stored: note(stored.objects[POOL]["api"], "repair"),
+    since=(0, 7),
+    read=read,
+)
+def test_a_repair_during_a_halt_replaces_the_dead_pod_and_ends_the_halt(stored: Cluster) -> None:
+    course = Halted(stored)
+    told = _sync(course, 20, seconds_apart=10)
+    objects = course.cluster.objects
+    assert [is_ready(pod) for pod in objects[POD].values() if app_of(pod)] == [True]
+    assert told.count("RotationResumed") == 1
+    assert "MalformedState" not in told
+
+    # The faulty node stays closed until a window rotates it. The soak of the fix is over in this one.
+    course.cluster.now = "2026-12-01T18:00:00Z"
+    assert course.to_rest().endswith("over")
+    assert FAULTY_NODE not in objects[NODE]
 
 
 @every_halt
@@ -148,6 +206,32 @@ def test_a_canary_keeps_the_second_lane_idle_until_it_has_soaked(stored: Cluster
     # The canarySoak lasts 30 seconds.
     assert _sync(course, 3, seconds_apart=10) == []
     assert _sync(course, 4, seconds_apart=10) == ["RotationStarted"]
+
+
+def _assert_soak_ends_on_time(stored: Cluster) -> None:
+    """Upgrade two minutes before the end of a ``drift.soak`` of ten minutes, which began at 20:00."""
+    course = Guarded(Cluster("2026-11-29T20:08:00Z", stored.objects))
+    assert _sync(course, 8, seconds_apart=15) == []
+    assert _sync(course, 4, seconds_apart=15) == ["RotationStarted"]
+
+
+@each("drift soak", lambda stored: "old" not in stored.objects[CLAIM], since=(0, 6))
+def test_a_drift_soak_is_neither_lost_nor_restarted(stored: Cluster) -> None:
+    objects = copy.deepcopy(stored.objects)
+    pod = objects[POD]["default/web-of-old"]
+    set_ready(pod, later(pod["metadata"]["creationTimestamp"], 10))
+    _assert_soak_ends_on_time(Cluster(stored.now, objects))
+
+
+@each("drift soak", lambda stored: note(stored.objects[POOL]["api"], "watched"), since=(0, 6))
+def test_a_drift_soak_keeps_its_start_if_its_pod_was_replaced_before_the_upgrade(
+    stored: Cluster,
+) -> None:
+    objects = copy.deepcopy(stored.objects)
+    pod = objects[POD]["default/web-of-old"]
+    pod["metadata"]["creationTimestamp"] = "2026-11-29T20:07:00Z"
+    set_ready(pod, "2026-11-29T20:07:10Z")
+    _assert_soak_ends_on_time(Cluster(stored.now, objects))
 
 
 @each("closed node")
@@ -239,7 +323,7 @@ def test_a_broken_workload_is_evidence_for_a_halt(stored: Cluster) -> None:
     assert halts(stored)
     # Either record puts the workload's node on trial.
     unaware = _without(stored, "unrecovered")
-    unaware.pool["metadata"]["annotations"].pop(PREFIX + "watched", None)
+    unaware.objects[POOL]["api"]["metadata"]["annotations"].pop(PREFIX + "watched", None)
     assert not halts(unaware)
 
 
