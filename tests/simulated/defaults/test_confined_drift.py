@@ -106,7 +106,9 @@ def test_an_app_that_fails_while_a_good_image_waits_does_not_let_karpenter_drift
     assert [is_in_window(at) for at, _ in stage.drains] == [True]
 
 
-def test_karpenter_may_heal_it_if_only_one_app_has_failed_since_last_night(stage: WindowsOnly) -> None:
+def test_karpenter_may_heal_it_if_only_one_app_has_failed_since_last_night(
+    stage: WindowsOnly,
+) -> None:
     stage.create_pool(shape=Shape(static=1, lifetime="2160h"))
     stage.deploy_image("victim", "1", "old")
     stage.deploy_image("neighbour", "1", "work")

@@ -93,7 +93,7 @@ def test_a_bad_image_costs_one_node_and_a_fixed_image_ends_the_halt(stage: Pools
     (broken,) = (pod for pod in stage.pods("Running") if not is_ready(pod))
     (halted,) = stage.told("RotationHalted")
     assert (len(_deleted(stage)), len(world.claims())) == (1, 4)
-    assert f"did not recover: Deployment {NAMESPACE}/{label(broken, 'app')}" in halted
+    assert f"Deployment {NAMESPACE}/{label(broken, 'app')} failed on new nodes" in halted
     # This provider reports no image that could be pinned.
     assert "Next step: Revert the latest change to NodePool pa or its node class." in halted
 

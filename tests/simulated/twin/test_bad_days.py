@@ -110,14 +110,13 @@ def test_one_replica_fails_on_a_good_image() -> None:
     assert run.bad_nodes == {}
 
 
-def test_a_rotation_outside_the_windows_must_repair_a_node_that_the_twin_knows_to_be_bad() -> None:
+def test_not_even_a_bad_node_is_rotated_outside_the_windows() -> None:
     image = app(incidents.bad_image, DAY, repair=8 * HOUR)
     # Without that field, no dead Pod is evicted by day.
     features = {"strategy": "Surge", "drift": NO_SOAK | {"repairOutsideWindows": False}}
     run = play(cluster_of(*singles(1), image, until=DAY + 11 * HOUR, **features))
-    assert unrequested_starts_outside_windows(run)
-    assert broken_rules(run) == set()
-    run.bad_nodes.clear()
+    assert (unrequested_starts_outside_windows(run), broken_rules(run)) == ([], set())
+    run.attempts.append(run.attempts[0]._replace(at=run.cluster.end))
     assert "timing" in broken_rules(run)
 
 

@@ -468,14 +468,15 @@ def test_a_release_that_a_bad_node_has_stalled_does_not_keep_its_app_down() -> N
     assert unready_pods(run, FAILS + HOUR) == []
 
 
-def test_a_dead_pod_that_has_nowhere_to_go_is_evicted_once() -> None:
+def test_a_dead_pod_that_has_nowhere_to_go_is_detached_once() -> None:
     def limit(app: App) -> None:
         app.api.patch("NodePool", POOL, {"spec": {"limits": {"cpu": "1"}}})
 
     sick = Arrival("dev", partial(moving.orphaned, after=6 * HOUR))
     arrivals = (*DATABASES, sick, Arrival("limit", limit, 20 * HOUR), image(GOOD_IMAGE, "new"))
     run = play(minimal(*arrivals, until=GOOD_IMAGE + 6 * HOUR))
-    assert evicted_apps(run) == ["dev"]
+    (message,) = run.messages("DeadPodEvicted")
+    assert ("detaches and replaces Pod dev/" in message, evicted_apps(run)) == (True, [])
     assert closed_nodes(run, GOOD_IMAGE + 10 * MINUTE) == []
 
 
@@ -550,4 +551,4 @@ def test_it_is_noticed_if_the_pods_of_a_release_land_on_the_bad_nodes(
 def test_it_is_noticed_if_an_eviction_in_vain_is_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Examiner, "_is_left_alone", lambda *_: False)
     with pytest.raises(AssertionError):
-        test_a_dead_pod_that_has_nowhere_to_go_is_evicted_once()
+        test_a_dead_pod_that_has_nowhere_to_go_is_detached_once()
