@@ -9,6 +9,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.move.movable import may_be_evicted
+from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.successor.nodepool_limits import has_no_room_for
 
 
@@ -24,6 +25,8 @@ def obstacle_to_removal(view: View, reader: Reader, policy: Policy, pod: Pod) ->
         return f"it has {protection}" if protection else "only a drain can move it"
     if policy.recreate and (not can_add_nodes(view.pool) or has_no_room_for(view.pool, node)):
         return "the NodePool has no capacity for its replacement"
+    if not policy.repairs_outside_windows and open_occurrence(policy.windows, view.now) is None:
+        return "drift.repairOutsideWindows is false, and no maintenance window is open"
     return ""
 
 

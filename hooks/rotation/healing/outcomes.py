@@ -50,7 +50,7 @@ def _outcome(
         # The Pod has recovered in time, or its eviction was refused.
         if not replacements and any(each.pod.node_name == origin for each in siblings):
             return None
-        if _has_not_helped(view, examiner, replacements, origin):
+        if _has_not_helped(view, examiner, replacements, eviction):
             return replace(eviction, in_vain=True)
     if claim is None:
         return eviction
@@ -61,7 +61,7 @@ def _outcome(
 
 
 def _has_not_helped(
-    view: View, examiner: Examiner, replacements: Sequence[Verdict], origin: str | None
+    view: View, examiner: Examiner, replacements: Sequence[Verdict], eviction: Eviction
 ) -> bool:
     """Return whether a replacement has found no node, or has failed where it should have worked."""
     # An autoscaler may have added a Pod a moment ago, for which a node is about to be launched.
@@ -71,11 +71,15 @@ def _has_not_helped(
         view.now - each.since > timedelta(minutes=1) for each in unscheduled
     ):
         return True
-    # A replacement on another Drifted node shows nothing, and is evicted in its turn.
+    # A replacement on another Drifted node shows nothing, and is evicted in its turn. A node that was
+    # launched for it counts even if it is Drifted by now.
+    tried = {
+        c.node_name for c in view.obs.claims if c.name == eviction.claim or c.created >= eviction.at
+    } - {""}
     telling = [
         each
         for each in replacements
-        if each.pod.node_name == origin or examiner.is_current(each.pod.node_name)
+        if each.pod.node_name in tried or examiner.is_current(each.pod.node_name)
     ]
     if any(each.is_healthy for each in telling):
         return False

@@ -25,7 +25,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.writes import EvictDeadPod
 from hooks.rotation.policy.due import has_drift_loop
-from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.held_by import policy_held_by
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.evictions import claims_to_close, claims_to_heal, is_evicting
@@ -96,8 +95,6 @@ def _is_in_use(view: View, policy: Policy) -> bool:
 def _eligible(view: View, policy: Policy) -> list[Claim]:
     """Return the nodes whose dead Pods may be replaced now."""
     if view.is_paused or policy_held_by(policy, view.now, suspended=view.obs.settings.suspended):
-        return []
-    if not policy.repairs_outside_windows and open_occurrence(policy.windows, view.now) is None:
         return []
     # A move attends to the Pods on its successor.
     successors = {move.successor for _, move in moves_in_progress(view)}

@@ -39,7 +39,7 @@ from hooks.rotation.health.verdict import (
 from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.eviction import refusing_budgets
-from hooks.rotation.model.healing import KeptPod, Removal
+from hooks.rotation.model.healing import TIME_TO_JUDGE, KeptPod, Removal
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
@@ -206,8 +206,8 @@ class Examiner:
         # An eviction in vain is repeated only after something has changed.
         recovered = max((each.since for each in elsewhere if each.is_healthy), default=ALWAYS)
         changed = max(dead.drifted_at, recovered)
-        if is_certain:
-            # Nothing shows when a second bad image has been corrected.
+        # Nothing shows when a second bad image has been corrected, as it may be early in an incident.
+        if is_certain or self._now - dead.began < TIME_TO_JUDGE:
             changed = max(changed, self._now - _PATIENCE)
         own = (each for each in self._pool.evictions if each.is_of(dead.workload))
         return any(each.in_vain and each.at >= changed for each in own)

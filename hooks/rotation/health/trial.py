@@ -45,6 +45,8 @@ FIRST_HOUR: Final = timedelta(hours=1)
 """How long the loss of a node or a Pod is evidence. Nodes are also lost by chance, as spot nodes are."""
 _LONGEST_DOUBT: Final = timedelta(hours=1)
 """The longest wait for a Pod to exit again, after an exit that another rotation may have caused."""
+_TIME_TO_RESTART: Final = timedelta(minutes=1)
+"""How soon after a restart its Pod is created."""
 _OLDEST: Final = 2
 """How many of the first nodes are read before each drain. A slow fault shows there first."""
 _LATEST: Final = 3
@@ -197,7 +199,7 @@ class Hearing:
         # The graceful drain moves a Ready Pod with a restart, which changes the template but not the version.
         # A later release inherits the restart's annotation, but its Pods are created later.
         created = pod.created if isinstance(pod.created, datetime) else self.now
-        earliest = max(self.trial.since, add_clamped(created, -self.safety.recovery_timeout))
+        earliest = max(self.trial.since, add_clamped(created, -_TIME_TO_RESTART))
         return is_known or is_restarted_since(pod, earliest) or self._is_broken(workload)
 
     def _rotation_of(self, pod: Pod, workload: Workload) -> VerificationRecord | None:

@@ -20,7 +20,7 @@ class Closing(NamedTuple):
 
     purpose: Purpose
     claim: str = ""
-    """For a move, the name of its old NodeClaim. For a repair, that of the Node's own NodeClaim."""
+    """For a move, the name of its old NodeClaim. For healing, that of the Node's own NodeClaim."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from hooks.rotation.model.healing import EVICTION_TIME
+from hooks.rotation.model.healing import EVICTION_TIME, NOTHING_TO_HEAL
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
@@ -32,8 +32,8 @@ def claims_to_heal(pool: Pool, claims: Sequence[Claim]) -> list[Claim]:
 
 
 def claims_to_close(obs: Observation) -> list[Claim]:
-    """Return all Drifted nodes while dead Pods are evicted, and afterwards those that have lost one."""
-    if not obs.pool.evictions:
+    """Return all Drifted nodes while dead Pods are evicted, and else those that have lost or keep one."""
+    if obs.pool.healing == NOTHING_TO_HEAL:
         return []
     claims = claims_to_heal(obs.pool, obs.claims)
     if is_evicting(obs):

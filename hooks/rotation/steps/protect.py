@@ -96,7 +96,7 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
     # The Node's NodePool has been frozen, halted or deselected since the Pod was created.
     if host.pool not in rotation.view.open_pools and names.NODEPOOL_LABEL not in pod.node_selector:
         return True
-    # A repair counts only while its taint is set. Otherwise each new Pod would return to the same Node.
+    # A reboot counts only while its taint is set. Otherwise each new Pod would return to the same Node.
     return (
         host.rebooting
         or belongs_to_other_rotation(rotation.reader, rotation.pool, rotation.lane, host)

@@ -1,7 +1,7 @@
 """Says which Nodes should be closed to new Pods and why, and makes it so. No step closes or reopens a Node.
 
 Each reason comes from a stored record or from the Node's Jobs. So no way of ending a move, a return, a halt
-or a repair needs its own cleanup.
+or healing needs its own cleanup.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -26,8 +26,8 @@ from hooks.rotation.state.evictions import claims_to_close
 from hooks.rotation.state.halt import faulty_nodes
 from hooks.rotation.upkeep.closing_for_jobs import JobsPlan, plan_for_jobs
 
-_MAX_REPAIR_CHANGES: Final = 25
-"""The most Nodes that one sync closes for a repair, and the most that it reopens. Each causes a sync."""
+_MAX_HEALING_CHANGES: Final = 25
+"""The most Nodes that one sync closes for healing, and the most that it reopens. Each causes a sync."""
 
 
 def with_closed_nodes(view: View, decision: Decision) -> Decision:
@@ -56,7 +56,7 @@ def nodes_to_keep_closed(view: View, decision: Decision) -> tuple[dict[str, Clos
     if not view.pool.deleting:
         # If a Node has several reasons to be closed, the later one in this list is recorded.
         others = dict(_still_closed_for_moves(view, decision)) | dict(_for_halt(view))
-        wanted = dict(_for_repair(view)) | others | wanted
+        wanted = dict(_for_healing(view)) | others | wanted
     unexplained = [
         n for n in view.obs.nodes if n.closed and n.closed_for is None and n.name not in wanted
     ]
@@ -153,30 +153,30 @@ def _keeps_closed(view: View, name: str, node: Node) -> bool:
     return other is not None and other.returns.suspects(node.name)
 
 
-def _for_repair(view: View) -> Iterator[tuple[str, Closing]]:
-    """Yield the Nodes that a repair keeps closed. One sync closes and reopens only a few."""
+def _for_healing(view: View) -> Iterator[tuple[str, Closing]]:
+    """Yield the Nodes that healing keeps closed. One sync closes and reopens only a few."""
     closed = {node.name: node for node in view.obs.nodes if node.closed}
     wanted = {claim.node_name: claim.name for claim in claims_to_close(view.obs)}
     # A Node whose closing was refused within the last minute is in `examined`.
     to_close = [n for n in wanted if n not in closed and cache_key(n) not in view.obs.examined]
-    if to_close and not _are_evictions_current(view):
+    if to_close and not _is_healing_current(view):
         to_close = []
-    for name in (*(name for name in wanted if name in closed), *to_close[:_MAX_REPAIR_CHANGES]):
+    for name in (*(name for name in wanted if name in closed), *to_close[:_MAX_HEALING_CHANGES]):
         yield name, Closing(Purpose.REPAIR, wanted[name])
     # The old node of a rotation is the way back, so it never waits for its turn.
     rotating = {lane.anchor for lane in view.pool.active_lanes}
     obsolete = [n for n in closed.values() if n.is_closed_for_repair and n.name not in wanted]
     for node in [each for each in obsolete if each.closed_for not in rotating][
-        _MAX_REPAIR_CHANGES:
+        _MAX_HEALING_CHANGES:
     ]:
         yield node.name, Closing(Purpose.REPAIR, node.closed_for or "")
 
 
-def _are_evictions_current(view: View) -> bool:
+def _is_healing_current(view: View) -> bool:
     with suppress(ReadError):
         # The request can be stale or forged.
         pool = view.reader.pool(view.pool.name)
-        return pool is not None and pool.evictions == view.pool.evictions
+        return pool is not None and pool.healing == view.pool.healing
     return False
 
 

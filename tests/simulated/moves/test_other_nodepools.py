@@ -175,7 +175,7 @@ def test_the_drift_soak_counts_successors_in_the_other_nodepool() -> None:
     assert pools_at_the_end(run) == [SPOT] * 3
 
 
-def test_the_watch_reads_nothing_between_the_windows() -> None:
+def test_the_trial_of_another_nodepools_node_reads_nothing_after_a_day() -> None:
     calls: list[datetime] = []
 
     class CountingStage(playing.TwinStage):
@@ -186,11 +186,11 @@ def test_the_watch_reads_nothing_between_the_windows() -> None:
             return super().call_api(request)
 
     one_node = at(30 * MINUTE, annotate_pool, key=names.DUE_BEFORE, value=stamp(MONDAY + MINUTE))
-    cluster = replace(ANY_POOL, arrivals=(*apps(2), one_node), duration=20 * HOUR)
+    cluster = replace(ANY_POOL, arrivals=(*apps(2), one_node), duration=44 * HOUR)
     run = playing.play(cluster, make_stage=CountingStage)
     assert pools_at_the_end(run) == [SPOT, POOL]
-    assert any(names.TRIAL in annotations_of(each) for each in at_the_end(run, "NodePool"))
-    assert max(calls) <= MONDAY + 5 * HOUR
+    assert names.TRIAL in annotations_of(run.pool(POOL).before(MONDAY + 20 * HOUR) or {})
+    assert max(calls) <= MONDAY + 29 * HOUR
 
 
 def test_a_nodepool_without_machines_costs_only_the_first_node_an_attempt() -> None:

@@ -154,7 +154,9 @@ def test_a_pdb_for_one_member_is_not_forced_before_the_last_window() -> None:
     no_worse(Cluster([app(primary)], 12 * DAY), FORCED)
 
 
-def test_a_stuck_pod_that_a_user_moves_to_an_old_node_still_reveals_the_bad_image() -> None:
+def test_a_stuck_pod_that_a_user_moves_to_an_old_node_leaves_the_verdict_to_the_next_canary() -> (
+    None
+):
     def rescued(it: App) -> None:
         """Just before the verdict, a user cordons the new node and makes the Pod fit on an old one."""
         catalogue.single(it)
@@ -167,6 +169,6 @@ def test_a_stuck_pod_that_a_user_moves_to_an_old_node_still_reveals_the_bad_imag
         it.when(lambda pod: is_service(pod) and is_terminating(pod), 14 * MINUTE, rescue)
 
     bad_image = app(incidents.bad_image, DAY, repair=NEVER)
-    run = surged(Cluster([app(rescued), *singles(2), bad_image], duration=10 * DAY))
-    assert len(nodes_lost_to_bad_nodes(run)) == 1
-    assert "only a Pod on another node became Ready" in run.messages("RotationHalted")[0]
+    run = play(surging(Cluster([app(rescued), *singles(3), bad_image], duration=10 * DAY)))
+    assert len(nodes_lost_to_bad_nodes(run)) == 2
+    assert "failed on new nodes" in run.messages("RotationHalted")[0]

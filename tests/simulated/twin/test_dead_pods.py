@@ -163,6 +163,15 @@ def test_statefulsets_that_fail_after_their_image_was_recalled_are_up_within_an_
 
 
 @pytest.mark.slow
+def test_it_is_noticed_if_those_statefulsets_wait_for_evidence(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("hooks.rotation.healing.rules._PATIENCE", DAY)
+    with pytest.raises(AssertionError):
+        test_statefulsets_that_fail_after_their_image_was_recalled_are_up_within_an_hour()
+
+
+@pytest.mark.slow
 def test_a_few_dead_pods_of_a_very_large_app_are_replaced_once() -> None:
     def large(app: App) -> None:
         app.deploy(500, app.template("100m"))

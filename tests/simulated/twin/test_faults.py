@@ -141,7 +141,8 @@ def test_two_abandoned_apps_that_have_lost_their_tags_halt_nothing() -> None:
 def corrected_at_nine(*more: Arrival) -> Timeline:
     """Return a run in which nothing runs on the canary, and the halt pages at about 01:25."""
     image = app(incidents.bad_image, 2 * DAY, repair=7 * HOUR + 35 * MINUTE)
-    run = run_of(*singles(2), image, *more, until=THURSDAY + 12 * HOUR)
+    by_day = replace(NIGHTLY, features=NIGHTLY.features | {"drift": {"repairOutsideWindows": True}})
+    run = run_of(*singles(2), image, *more, like=by_day, until=THURSDAY + 12 * HOUR)
     assert run.is_halted(MONDAY + THURSDAY + 2 * HOUR)
     return run
 
@@ -157,7 +158,7 @@ def test_a_faulty_node_takes_no_more_pods() -> None:
     assert_no_problems(at_most(0, "New Pods on the faulty node", stuck))
 
 
-def test_a_faulty_node_without_a_ready_pod_is_replaced_as_soon_as_the_image_is_corrected() -> None:
+def test_a_faulty_node_without_a_ready_pod_is_healed_as_soon_as_the_image_is_corrected() -> None:
     run = corrected_at_nine()
     assert max(end for _, (_, end) in outages(run)) < MONDAY + THURSDAY + 10 * HOUR
     assert_no_problems(none_of(run, BY_HAND))

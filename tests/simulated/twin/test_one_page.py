@@ -82,28 +82,21 @@ def first_night(
 
 @pytest.mark.slow_except("in the soak", "Surge", "under PDBs, with detachPods")
 @pytest.mark.parametrize(
-    ("cluster", "evictions", "rotations"),
+    ("cluster", "evictions"),
     [
-        pytest.param(first_night(*SHARING, load=MORNING - HOUR), 3, 0, id="in the soak"),
-        pytest.param(first_night(*SHARING, load=DAY, strategy="Surge"), 3, 0, id="Surge"),
+        pytest.param(first_night(*SHARING, load=MORNING - HOUR), 3, id="in the soak"),
+        pytest.param(first_night(*SHARING, load=DAY, strategy="Surge"), 3, id="Surge"),
         pytest.param(
             first_night(*SHARING, load=DAY, image="newer", strategy="Surge"),
             3,
-            0,
             id="a newer image",
         ),
-        pytest.param(first_night(*SINGLES, drift=NO_SOAK), 4, 0, id="a repair of many nodes"),
-        pytest.param(
-            first_night(*UNDER_PDBS, drift=NO_SOAK, safety=NO_DETACH), 0, 4, id="under PDBs"
-        ),
-        pytest.param(
-            first_night(*UNDER_PDBS, drift=NO_SOAK), 0, 0, id="under PDBs, with detachPods"
-        ),
+        pytest.param(first_night(*SINGLES, drift=NO_SOAK), 3, id="many nodes"),
+        pytest.param(first_night(*UNDER_PDBS, drift=NO_SOAK, safety=NO_DETACH), 1, id="under PDBs"),
+        pytest.param(first_night(*UNDER_PDBS, drift=NO_SOAK), 1, id="under PDBs, with detachPods"),
     ],
 )
-def test_a_halt_pages_once_and_until_the_pin(
-    cluster: Cluster, evictions: int, rotations: int
-) -> None:
+def test_a_halt_pages_once_and_until_the_pin(cluster: Cluster, evictions: int) -> None:
     run = play(cluster)
     (page,) = pages_of(run)
     assert page.alert == HALTED
@@ -111,23 +104,22 @@ def test_a_halt_pages_once_and_until_the_pin(
     assert sum(page.names_any_of([each]) for each in victims) >= min(len(victims), 3) > 0
     assert MORNING <= resolved_at(page) <= MORNING + SOON
     assert len(evicted_apps(run)) >= evictions
-    assert len(starts(run, MORNING)) >= rotations
+    assert starts(run, MORNING) == []
     assert dead_pods(run) == []
 
 
-@pytest.mark.parametrize("is_halted", [True, False], ids=["stays", "comes"])
-def test_one_page_has_the_command_while_workloads_wait_for_a_window(*, is_halted: bool) -> None:
+@pytest.mark.parametrize("soaks", [True, False], ids=["soak", "no soak"])
+def test_one_page_has_the_command_while_workloads_wait_for_a_window(*, soaks: bool) -> None:
     victims = {each.name for each in SHARING[:2]}
-    # Without a soak, nothing watches the Pods when the load comes.
     load = app(fail_under_load, MORNING - HOUR, apps=victims)
     arrivals = (*SHARING, WEAK_IMAGE, load, app(set_image, MORNING))
-    drift = NO_REPAIRS if is_halted else NO_REPAIRS | NO_SOAK
+    drift = NO_REPAIRS if soaks else NO_REPAIRS | NO_SOAK
     run = play(minimal(*arrivals, until=2 * DAY + 2 * HOUR, drift=drift))
     (page,) = pages_of(run)
-    assert page.alert == (HALTED if is_halted else WORKLOAD_DOWN)
+    assert page.alert == HALTED
     assert page.at - MONDAY <= MORNING + 2 * SOON
     assert all(page.names_any_of([each]) for each in victims)
-    assert "--now`" in page.text
+    assert "`kubectl delete pod -n " in page.text
     assert 2 * DAY + HOUR <= resolved_at(page) <= 2 * DAY + HOUR + SOON
     assert dead_pods(run) == []
 
@@ -141,18 +133,6 @@ def test_the_page_stays_while_a_pause_blocks_the_repair() -> None:
     (page,) = pages_of(play(first_night(*SHARING, app(pause, paused), load=MORNING - HOUR)))
     assert "--cancel`" in page.text
     assert paused + 2 * HOUR <= resolved_at(page) <= paused + 2 * HOUR + 2 * SOON
-
-
-@pytest.mark.slow
-def test_a_page_comes_when_a_pause_interrupts_the_repair() -> None:
-    paused = MORNING + 2 * MINUTE
-    # Their PDBs keep the dead Pods, so the nodes are rotated, which takes long enough to be interrupted.
-    cluster = first_night(*UNDER_PDBS, app(pause, paused), drift=NO_SOAK, safety=NO_DETACH)
-    first, second = pages_of(play(cluster))
-    assert resolved_at(first) <= paused
-    assert second.alert == WORKLOAD_DOWN
-    assert second.at - MONDAY <= paused + 3 * SOON
-    assert resolved_at(second) >= paused + 2 * HOUR
 
 
 def forbid_new_nodes(it: App) -> None:

@@ -170,7 +170,7 @@ def test_a_pdb_that_keeps_dead_pods_on_one_node_delays_no_other_repair() -> None
     assert dead_pods(run) == []
 
 
-def test_without_the_field_a_node_with_working_pods_goes_first_in_the_next_window() -> None:
+def test_without_the_field_a_dead_pod_pages_and_is_healed_in_the_next_window() -> None:
     advice: list[str] = []
 
     def ask(it: App) -> None:
@@ -180,7 +180,7 @@ def test_without_the_field_a_node_with_working_pods_goes_first_in_the_next_windo
     asked = app(ask, PINNED + HOUR)
     run = play(weekend(*MIXED, asked, fails={victim}, lasts=17 * HOUR, drift=NO_REPAIRS))
     assert starts_by_day(run) == []
-    assert "noderotation rotate --claim" in advice[0]
+    assert f"kubectl delete pod -n {victim} " in " ".join(advice[0].split())
     assert f"{victim}/" in run.pages[-1].text
     (outage,) = (period for name, period in outages(run) if name == victim)
     assert outage.end - MONDAY < 4 * DAY + HOUR + 10 * MINUTE
@@ -211,12 +211,13 @@ def test_pods_that_recover_during_the_pause_are_left_alone() -> None:
     assert evicted_apps(run) == []
 
 
-def test_a_second_bad_image_evicts_each_dead_pod_once() -> None:
+def test_a_second_bad_image_stops_no_pod_and_is_tried_only_early_in_the_incident() -> None:
     cluster = weekend(*SINGLES[:3])
     arrivals = (*cluster.arrivals[:-1], app(incidents.bad_image, PINNED, repair=100 * DAY))
-    run = play(replace(cluster, arrivals=arrivals, outage_repair=None))
-    assert sorted(evicted_apps(run)) == [each.name for each in SINGLES[:3]]
-    assert starts_by_day(run) == []
+    run = play(replace(cluster, arrivals=arrivals, duration=LOAD + 7 * HOUR, outage_repair=None))
+    tried = [life[0].at for life in run.lives("Event") if life[0].obj["reason"] == "DeadPodEvicted"]
+    assert max(tried) < MONDAY + LOAD + 4 * HOUR
+    assert (evicted_apps(run), starts_by_day(run)) == ([], [])
 
 
 # --- Failures that no image has caused. ---

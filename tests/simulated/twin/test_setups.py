@@ -60,14 +60,15 @@ def test_tuned_karpenter_waits_for_the_end_of_an_exclusion() -> None:
 @pytest.mark.parametrize("setup", Setup)
 def test_the_administrator_needs_the_same_time_for_a_bad_image_in_every_run(setup: Setup) -> None:
     image = app(incidents.bad_image, 3 * DAY, repair=6 * HOUR)
-    run = play(replace(BRIEF, arrivals=[*singles(1), image]), setup)
+    features = {**BRIEF.features, "drift": {"repairOutsideWindows": True}}
+    run = play(replace(BRIEF, arrivals=[*singles(1), image], features=features), setup)
     # After the repair, only tuned Karpenter leaves the faulty node to the administrator.
     by_hand = setup is Setup.TUNED
     assert abs(longest_outage(run) - (PATIENCE + 6 * HOUR + PATIENCE * by_hand)) < 3 * MINUTE
     assert counts(run, BY_HAND) == (int(by_hand),)
 
 
-def test_the_administrator_deletes_no_node_that_the_next_window_replaces() -> None:
+def test_the_administrator_deletes_no_node_that_the_next_window_heals() -> None:
     image = app(incidents.bad_image, 2 * DAY, repair=6 * HOUR)
     run = play(replace(BRIEF, arrivals=[app(catalogue.web), image]))
     assert run.messages("RotationHalted")

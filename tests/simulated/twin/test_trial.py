@@ -3,12 +3,17 @@
 There is a window every night from 01:00 to 05:00, and the autoscalers scale up at 06:00.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 
 import pytest
 
+from hooks.rotation.health.node_soak import healthy_since
+from hooks.rotation.health.trial import Hearing, first_and_last
+from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.nodes import Claim
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.karpenter import names as karpenter
 from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
@@ -324,3 +329,50 @@ def test_one_pod_that_hangs_by_chance_is_only_a_warning() -> None:
     )
     assert run.messages("MovedPodsFailing")
     assert our_pages(run) == []
+
+
+def _by_the_age_of_the_pods(hearing: Hearing, claim: Claim, _loaded: datetime) -> datetime:
+    return healthy_since(hearing, claim, NEVER)
+
+
+BUGS: dict[str, tuple[str, object, Callable[[], None]]] = {
+    "a failure under load is tested at night": (
+        "trust.trial.has_worked",
+        lambda _: False,
+        test_a_halt_over_a_failure_under_load_outlasts_the_scale_down,
+    ),
+    "the trial ends with the last Drifted node": (
+        "trust.trial._SHORTEST_TRIAL",
+        timedelta(0),
+        test_the_only_node_of_a_nodepool_is_on_trial_after_the_last_drifted_node_has_gone,
+    ),
+    "only the first and the last nodes are read": (
+        "trust.trial.share_of",
+        lambda items, *_: first_and_last(items),
+        test_a_victim_on_the_middle_nodes_of_many_pages,
+    ),
+    "the soak counts the age of the present Pods": (
+        "checks.may_start.drift_soak.healthy_since",
+        _by_the_age_of_the_pods,
+        test_two_releases_a_day_do_not_stall_the_soak,
+    ),
+    "one witness is enough": (
+        "model.blame._are_enough",
+        lambda _: True,
+        test_one_pod_that_hangs_by_chance_is_only_a_warning,
+    ),
+    "no neighbour is tried": (
+        "move_context.with_second_scout",
+        lambda _, outcomes: outcomes,
+        test_an_app_with_a_lock_causes_no_page_if_it_has_a_neighbour,
+    ),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", BUGS)
+def test_a_bug_is_noticed(bug: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    name, faulty, test = BUGS[bug]
+    monkeypatch.setattr(f"hooks.rotation.{name}", faulty)
+    with pytest.raises(AssertionError):
+        test()

@@ -58,7 +58,7 @@ from tests.support.twin.results import result_of
 from tests.support.twin.situations import NEVER, NO_DETACH, NO_SOAK, app, counts, minimal, singles
 from tests.support.twin.targets import missed_in_all
 from tests.support.twin.timeline import Timeline
-from tests.support.twin.verdict import breaches, launch_loops, unrequested_starts_outside_windows
+from tests.support.twin.verdict import breaches, launch_loops
 
 SINGLE = Arrival("single", catalogue.single)
 BAD_IMAGE = Arrival("image", partial(incidents.bad_image, repair=9 * DAY), DAY)
@@ -179,37 +179,18 @@ def suspend(it: App, lasts: timedelta = NEVER) -> None:
 
 
 @pytest.mark.long
-def test_only_a_repair_may_force_a_dead_pod_or_kill_a_job() -> None:
+def test_only_healing_on_a_drifted_node_may_delete_a_dead_pod() -> None:
     apps = (app(catalogue.web, cpu=SMALL), app(long_job, 15 * HOUR))
     images = (
         image(13 * HOUR, BAD),
         late_fault(16 * HOUR, Symptom.REJECTS, ["web"]),
         image(17 * HOUR),
     )
-    run = play(minimal(*apps, *images, until=19 * HOUR, safety=NO_DETACH))
-    assert counts(run, FORCED, KILLED) == (2, 1)
-    assert breaches(run, NO_RUN) == []
+    run = play(minimal(*apps, *images, until=18 * HOUR, safety=NO_DETACH))
+    assert (counts(run, FORCED, KILLED), breaches(run, NO_RUN)) == ((0, 0), [])
     # The node is still bad and its Pods are dead, but no other image promises a cure.
-    no_repair = edited(run, "NodeClaim", partial(set_drift, status="False"))
-    assert (len(broken(no_repair, "forced")), len(broken(no_repair, "killed"))) == (2, 1)
-
-
-@pytest.mark.long
-def test_a_pdb_opens_no_window_for_a_pod_that_failed_long_before_the_drift() -> None:
-    def hanging(it: App) -> None:
-        def hang() -> None:
-            for pod in it.pods():
-                it.hang(pod)
-
-        catalogue.web(it, SMALL)
-        it.after(2 * HOUR, hang)
-
-    arrivals = (app(hanging), *singles(1), image(17 * HOUR, "next"))
-    run = play(minimal(*arrivals, until=18 * HOUR, safety=NO_DETACH))
-    assert unrequested_starts_outside_windows(run)
-    assert broken(run, "timing") == []
-    later = partial(set_drift, lastTransitionTime=stamp(MONDAY + 29 * HOUR))
-    assert broken(edited(run, "NodeClaim", later), "timing")
+    no_cure = edited(run, "NodeClaim", partial(set_drift, status="False"))
+    assert len(broken(no_cure, "dead")) == 2
 
 
 @pytest.mark.long

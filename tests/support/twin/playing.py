@@ -10,7 +10,7 @@ from typing import override
 from urllib.parse import urlsplit
 
 from hooks.cluster import transport
-from hooks.names import LAST_APPLIED, NAMESPACE, ROTATE_NOW, STATE
+from hooks.names import LAST_APPLIED, NAMESPACE, REPAIR, ROTATE_NOW, STATE
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.karpenter.disruption.loops import END_LOOPS
@@ -180,7 +180,7 @@ class TwinStage(DirectStage):
             and not self._is_overdue(ahead[0])
         ):
             latest = max(latest, now + 2 * HOUR)
-        if self._has_urgent_request():
+        if self._has_urgent_request() or (now - self._changed < HOUR and self._is_healing()):
             latest = min(latest, now + _LONGEST_POLL_DELAY)
         # In a moving cluster, a late sync would add to the missing Pod-hours.
         if self._moves and self._administrator.has_work:
@@ -201,6 +201,9 @@ class TwinStage(DirectStage):
             if request.get("until", "") > stamp(self.now()):
                 return True
         return False
+
+    def _is_healing(self) -> bool:
+        return any(REPAIR in annotations_of(pool) for pool in self.api.find("NodePool"))
 
     def _has_ample_time(self, windows: Sequence[Period]) -> bool:
         oldest = min(map(time_of, self.api.find("NodeClaim")), default=self.now())

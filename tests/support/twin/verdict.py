@@ -21,7 +21,7 @@ from noderotation.simulator.verdict.history import Change
 from noderotation.simulator.verdict.launches import excessive_launches
 from noderotation.simulator.verdict.queries import CLOSED, anchors
 from noderotation.simulator.verdict.windows import is_requested_now
-from tests.support.twin.clusters import DAY, MINUTE, Cluster, Period
+from tests.support.twin.clusters import DAY, MINUTE, Cluster, Group, Period
 from tests.support.twin.deadline_rules import (
     closed_for_jobs,
     has_local_volume,
@@ -444,7 +444,8 @@ def prolonged_outages(ours: Timeline, alone: Timeline) -> Iterator[str]:
 
 def _dead_pods_without_a_page(run: Timeline) -> Iterator[str]:
     """Yield when two Pods had first been dead on bad nodes for half an hour, if noderotation never paged."""
-    if not run.cluster.group.has_minimal_policy or any(e.alert != OWN_ALARM for e in run.pages):
+    has_new_image = run.cluster.group in {Group.BAD_IMAGE, Group.LISTED_BUDGETS}
+    if not has_new_image or any(e.alert != OWN_ALARM for e in run.pages):
         return
     lasting = sorted(
         Period(start + _HALF_AN_HOUR, end)

@@ -71,7 +71,6 @@ def unable_to_delete(pods: Sequence[Pod] = DEAD, pool: Pool = KEEPING, **world: 
     [
         pytest.param({}, True, id="by day"),
         pytest.param({"pool": HALTED}, True, id="a halt after the pin"),
-        pytest.param({"policy": PLAIN}, False, id="it needs a window"),
         pytest.param({"policy": replace(PLAIN, windows=(NOW_OPEN,))}, True, id="it has one"),
         pytest.param(
             {"policy": replace(POLICY, rotate_drifted=False)}, False, id="no rotateDrifted"
@@ -88,6 +87,12 @@ def test_the_policy_and_the_nodepool_decide_whether_a_dead_pod_is_replaced(
     world: dict[str, Any], heals: bool
 ) -> None:
     assert healing_after(view_of(DEAD, **world)) == (DECIDED if heals else NOTHING_TO_HEAL)
+
+
+def test_a_dead_pod_that_must_wait_for_a_window_is_recorded_as_kept() -> None:
+    healing = healing_after(view_of(DEAD, policy=PLAIN))
+    assert healing.evictions == ()
+    assert ["repairOutsideWindows is false" in each.why for each in healing.kept] == [True]
 
 
 def test_a_faulty_node_that_is_current_shows_that_nothing_is_corrected() -> None:

@@ -25,7 +25,9 @@ from tests.support.rotation.repair_objects import HOUR, NEW, OLD, stopped
 def since(*pods: Pod, loaded: datetime = NEW.created) -> datetime:
     """Return from when the node ``new`` soaks. The trial has seen db work on an old node."""
     nodes = [Node("old", owner_claim="old")]
-    reader = reader_of(*pods, wanted={"db": len(pods)}, nodes=nodes, claims=[OLD])
+    reader = reader_of(
+        *pods, wanted={"db": sum(each is not NEIGHBOUR for each in pods)}, nodes=nodes, claims=[OLD]
+    )
     record = trial(since=NEW.created, versions=version_hashes([pod("db-0")]))
     return healthy_since(Hearing(reader, POOL, record, Safety(), NOW), NEW, loaded)
 
@@ -37,6 +39,7 @@ def ready(created: datetime, ready_since: datetime, crash: Crash | None = None) 
 
 
 RECOVERED = NOW - 3 * HOUR
+NEIGHBOUR = pod("web-0", "new", created=NEW.created, started=NEW.created, ready_since=NEW.created)
 
 
 @pytest.mark.parametrize(
@@ -58,14 +61,21 @@ RECOVERED = NOW - 3 * HOUR
         pytest.param([stopped("db-0")], NEVER, id="down"),
         pytest.param([stopped("db-0", controller_kind="Job")], NEW.created, id="a Job"),
         pytest.param(
-            [stopped("db-0", ready_since=OLD.created)], NEW.created, id="short before the node"
+            [stopped("db-0", ready_since=OLD.created), NEIGHBOUR],
+            NEW.created,
+            id="short before the node",
         ),
         pytest.param(
             [stopped("db-0", problem="InvalidImageName")], NEW.created, id="its own fault"
         ),
-        pytest.param([stopped("db-0"), stopped("db-1", node="old")], NEW.created, id="everywhere"),
         pytest.param(
-            [stopped("db-0"), pod("db-1", "old", ready=False, ready_since=OLD.created)],
+            [stopped("db-0"), stopped("db-1", node="old"), NEIGHBOUR], NEW.created, id="everywhere"
+        ),
+        pytest.param(
+            [stopped("db-0"), stopped("db-1", node="old")], NEVER, id="nothing else works"
+        ),
+        pytest.param(
+            [stopped("db-0"), pod("db-1", "old", ready=False, ready_since=OLD.created), NEIGHBOUR],
             NEW.created,
             id="hung before",
         ),
