@@ -316,16 +316,18 @@ class Examiner:
         self, dead: DeadPod, siblings: Sequence[Verdict], elsewhere: Sequence[Verdict]
     ) -> bool:
         """Return whether another Pod of the workload is on its way to a current node, or starts there."""
-        if any(not each.is_healthy for each in elsewhere):
-            return True
-        if any(not each.pod.node_name for each in siblings):
+        pods = [each.pod for each in siblings]
+        if not all(each.is_healthy for each in elsewhere) or not all(pod.node_name for pod in pods):
             return True
         for eviction in self._pool.evictions:
             if not eviction.is_of(dead.workload) or not eviction.is_open(self._now):
                 continue
             if eviction.claim != dead.claim.name:
                 return True
-            if any(each.pod.detached or each.pod.is_newer(eviction.at) for each in siblings):
+            if any(pod.is_newer(eviction.at) for pod in pods):
+                return True
+            # A Pod that was detached on another node belongs to an earlier attempt.
+            if dead.pod.node_name in (pod.node_name for pod in pods if pod.detached):
                 return True
             # A StatefulSet creates the replacement only when the evicted Pod has stopped.
             leaving = (pod for pod in self._reader.pods_on(dead.claim.node_name) if pod.deleting)

@@ -69,6 +69,8 @@ class FailingPod:
     works_on_old_node: bool = False
     rotation: VerificationRecord | None = None
     """The rotation that has just moved the Pod, if one has."""
+    drained: str = ""
+    """The old NodeClaim whose rotation has moved or broken the workload, or empty."""
 
     @property
     def pod(self) -> Pod:
@@ -190,7 +192,8 @@ class Hearing:
         # A lost Pod is the node's doing, so no sibling has to show that the workload works.
         works_on_old_node = bool(steady) or failed_on_arrival or verdict.sign is Sign.LOST
         verdict = self._weighed(verdict, workload, siblings, terms)
-        return FailingPod(verdict, workload, works_on_old_node, rotation)
+        drained = self._broken_by(workload) if rotation is None else rotation.claim
+        return FailingPod(verdict, workload, works_on_old_node, rotation, drained)
 
     def _has_worked_before(self, pod: Pod, workload: Workload) -> bool:
         """Return whether the Pod's version was healthy on an old node that it has left since."""
@@ -200,7 +203,7 @@ class Hearing:
         # A later release inherits the restart's annotation, but its Pods are created later.
         created = pod.created if isinstance(pod.created, datetime) else self.now
         earliest = max(self.trial.since, add_clamped(created, -_TIME_TO_RESTART))
-        return is_known or is_restarted_since(pod, earliest) or self._is_broken(workload)
+        return is_known or is_restarted_since(pod, earliest) or bool(self._broken_by(workload))
 
     def _rotation_of(self, pod: Pod, workload: Workload) -> VerificationRecord | None:
         """Return the recent rotation that has moved the Pod's workload while that was healthy."""
@@ -226,13 +229,13 @@ class Hearing:
         # Only time tells a node that cannot reach the registry from a registry that is down for a moment.
         is_cut_off = self.now - verdict.deadline >= terms.timeout
         # The verification gives a moved Pod its time from the drain on, however often it relapses.
-        if self._is_broken(workload):
+        if self._broken_by(workload):
             verdict = replace(verdict, deadline=min(verdict.deadline, self.now))
             # The next drain would follow now, and nothing has started on this node.
             is_cut_off = is_cut_off or not terms.has_healthy_neighbour
         if verdict.sign is Sign.PULL_FAILED and is_cut_off and self.trial.changes_revision:
             return replace(verdict, cause=Cause.REVISION)
-        if verdict.sign.is_error:
+        if verdict.sign.is_error or verdict.sign is Sign.LOST:
             return verdict
         # The Pod may need a lock or a volume of its predecessor.
         if has_stopping_pod(self.reader, workload, self.now):
@@ -321,10 +324,10 @@ class Hearing:
         has_one_leader = workload.kind != "Deployment" and sum(pod.ready for pod in siblings) == 1
         return has_one_leader and failed.sign is Sign.NOT_READY
 
-    def _is_broken(self, workload: Workload) -> bool:
-        """Return whether the workload has not recovered from a rotation, for no known fault of its own."""
-        suspects = (each.workload for each in self.pool.unrecovered.broken if each.suspect)
-        return any(each.identity == workload.identity for each in suspects)
+    def _broken_by(self, workload: Workload) -> str:
+        """Return the NodeClaim whose rotation has left the workload broken for an unknown cause, or ""."""
+        suspects = {e.workload.identity: e.claim for e in self.pool.unrecovered.broken if e.suspect}
+        return suspects.get(workload.identity, "")
 
     def _end_of_doubt(self, verdict: Verdict) -> datetime | None:
         """Return by when a fault of the node would repeat, if a rotation may have caused the Pod's last exit.

@@ -189,13 +189,18 @@ def _current_trial(
     starts = [_start_of_rollout(view, old), *(each.started for each in tests)]
     starts += (each.started for each in broken if each.suspect)
     since = min((*starts, so_far.since))
-    named = {*(each.successor for each in tests), *so_far.nodes}
+    successors = {each.successor for each in tests}
+    named = successors.union(so_far.nodes)
     own = {claim.name for claim in view.obs.claims}
     new = [
         claim
         for claim in claims
-        if (claim.node_name in named and (not claim.drifted or drifted_early(claim)))
-        or (claim.name in own and claim.created >= since and not claim.drifted)
+        # A Drifted node is left to healing, unless it is a successor that has been Drifted from its launch.
+        if (claim.node_name in successors and drifted_early(claim))
+        or (
+            not claim.drifted
+            and (claim.node_name in named or (claim.name in own and claim.created >= since))
+        )
     ]
     latest = max((*(claim.created for claim in new[:1]), *starts[1:]), default=ALWAYS)
     if not old and view.now - latest > _SHORTEST_TRIAL:

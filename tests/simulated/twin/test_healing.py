@@ -294,14 +294,14 @@ def dependency(after: timedelta, lasts: timedelta = 2 * HOUR) -> Arrival:
 
 @pytest.mark.slow_except("a hung app")
 @pytest.mark.parametrize(
-    ("tenants", "evictions"),
+    ("tenants", "tried"),
     [
         pytest.param([named("dev", moving.hangs_at_night)], 1, id="a hung app"),
         pytest.param(
             [*CLIENTS, dependency(GOOD_IMAGE - 10 * MINUTE)], 4, id="a dependency, before"
         ),
         pytest.param(
-            [*CLIENTS, dependency(GOOD_IMAGE + 10 * MINUTE, HOUR)], 1, id="a dependency, after"
+            [*CLIENTS, dependency(GOOD_IMAGE + 10 * MINUTE, HOUR)], 4, id="a dependency, after"
         ),
         pytest.param(
             [Arrival("dev", partial(moving.orphaned, after=6 * HOUR, replicas=2))],
@@ -310,11 +310,11 @@ def dependency(after: timedelta, lasts: timedelta = 2 * HOUR) -> Arrival:
         ),
     ],
 )
-def test_a_tenants_failure_moves_no_healthy_pod(tenants: list[Arrival], evictions: int) -> None:
+def test_a_tenants_failure_moves_no_healthy_pod(tenants: list[Arrival], tried: int) -> None:
     run = play(packed(*DATABASES, *tenants, image(GOOD_IMAGE, "new"), until=DAY + 22 * HOUR))
     assert unrequested_starts_outside_windows(run) == []
     assert all(time_down(run, each.name) == timedelta(0) for each in DATABASES)
-    assert len(evicted_apps(run)) == evictions
+    assert len(run.messages("DeadPodEvicted")) == tried
     assert our_pages(run) == []
     assert breaches(run, run) == []
 
@@ -327,7 +327,7 @@ def test_a_node_reopens_if_the_workload_fails_elsewhere_too() -> None:
     run = play(minimal(*arrivals, until=DAY + 22 * HOUR), exact=True)
     assert len(closed_nodes(run, GOOD_IMAGE + 10 * MINUTE)) == 1
     assert closed_nodes(run, GOOD_IMAGE + 20 * MINUTE) == []
-    assert evicted_apps(run) == ["dev"]
+    assert len(run.messages("DeadPodEvicted")) == 1
     assert "has not helped Deployment dev/dev" in status.text
 
 
@@ -475,8 +475,8 @@ def test_a_dead_pod_that_has_nowhere_to_go_is_detached_once() -> None:
     sick = Arrival("dev", partial(moving.orphaned, after=6 * HOUR))
     arrivals = (*DATABASES, sick, Arrival("limit", limit, 20 * HOUR), image(GOOD_IMAGE, "new"))
     run = play(minimal(*arrivals, until=GOOD_IMAGE + 6 * HOUR))
-    (message,) = run.messages("DeadPodEvicted")
-    assert ("detaches and replaces Pod dev/" in message, evicted_apps(run)) == (True, [])
+    pods = [life for life in run.lives("Pod") if namespace_of(life[0].obj) == "dev"]
+    assert (len(pods), evicted_apps(run)) == (2, [])
     assert closed_nodes(run, GOOD_IMAGE + 10 * MINUTE) == []
 
 

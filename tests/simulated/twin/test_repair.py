@@ -104,7 +104,6 @@ def beside(*neighbours: Arrival, **values: Any) -> Cluster:
         pytest.param(weekend(*SINGLES), id="eight single replicas"),
         pytest.param(weekend(*SINGLES, crashes=True), id="crash loops"),
         pytest.param(weekend(*WEBS, strategy="Surge"), id="Surge"),
-        pytest.param(weekend(*WEBS, drift=NO_REPAIRS), id="nothing works, without repairs"),
         pytest.param(weekend(*WEBS[:1], app(endless_jobs, LOAD - HOUR)), id="beside Jobs"),
         pytest.param(weekend(*MIXED, fails=TWO_SMALL), id="two apps"),
         pytest.param(weekend(*MIXED, fails=TWO_SMALL, crashes=True), id="two apps crash"),

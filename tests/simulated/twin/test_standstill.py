@@ -23,7 +23,7 @@ from tests.support.twin.clusters import (
 from tests.support.twin.measures import OUTAGE, measure
 from tests.support.twin.pager import EVALUATED, HALTED, RETURNED, WORKLOAD_DOWN
 from tests.support.twin.playing import play
-from tests.support.twin.situations import NEVER, app, singles
+from tests.support.twin.situations import NEVER, NO_DETACH, app, singles
 from tests.support.twin.standstill import (
     ALL_PATCHED,
     COMMANDS,
@@ -78,7 +78,7 @@ def test_a_node_is_spare_from_when_its_pods_would_fit_on_another() -> None:
 
 @pytest.mark.slow
 def test_a_node_that_runs_only_the_graceful_drains_second_pod_is_spare() -> None:
-    run = play(cluster_of(app(catalogue.unrestartable, repair=NEVER), IMAGE))
+    run = play(cluster_of(app(catalogue.unrestartable, repair=NEVER), IMAGE, safety=NO_DETACH))
     _, successor = run.lives("Node")
     hours = (successor[-1].at - successor[0].at) / HOUR
     assert measure_standstill(run)[SPARE] == pytest.approx(hours, abs=0.01)

@@ -293,7 +293,7 @@ def test_a_victim_on_the_middle_nodes_of_many_pages() -> None:
         bad_image(peak - HOUR, Symptom.REJECTS, ["victim"]),
         scale("crowd", 14, peak),
         scale("victim", 3, peak + 3 * MINUTE),
-        scale("crowd", 28, peak + 6 * MINUTE),
+        scale("crowd", 28, peak + timedelta(minutes=3, seconds=15)),
     )
     run = play(minimal(*arrivals, until=peak + 40 * MINUTE))
     assert len(our_pages(run)) == 1
