@@ -152,9 +152,10 @@ class Hearing:
         verdicts = [judge(pod, self.now, terms) for pod in pods if not pod.is_daemon]
         running = (e for e in verdicts if is_disrupted(e.pod) and not e.pod.deleting)
         yield from (e for e in running if e.is_failing and e.sign is not Sign.LOST)
-        # Any node can be lost, so all its Pods count as one.
+        # Any node can be lost, so all its Pods count as one: the first that it has lost.
         lost = [e for e in verdicts if e.sign is Sign.LOST and self.now - e.since < FIRST_HOUR]
-        yield from [each for each in lost if not each.pod.runs_to_completion][:1]
+        services = (each for each in lost if not each.pod.runs_to_completion)
+        yield from sorted(services, key=lambda each: each.since)[:1]
 
     def _examine(self, pod: Pod, workload: Workload, nodes: Sequence[str]) -> FailingPod | None:
         """Return the failure of a troubled Pod, or None if it shows nothing about the Pod's node."""
