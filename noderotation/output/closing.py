@@ -69,7 +69,7 @@ def status_lines(nodes: Iterable[ClosedNode], now: datetime) -> list[str]:
 
 def _why_closed(node: ClosedNode) -> str:
     if node.faulty:
-        return "It appears to be faulty, and is released when the halt ends."
+        return "It appears to be faulty, and stays closed at least until the halt ends."
     if node.is_suspect:
         return f"Pods of NodeClaim {node.move} have failed there."
     if node.move is not None:

@@ -5,6 +5,7 @@ One sync records the decision, the next ones close the Drifted Nodes, and then t
 
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import timedelta
 from typing import Final
 
@@ -57,6 +58,7 @@ def review_healing(view: View) -> Upkeep:
         now = view.now.replace(microsecond=0)
         chosen = (cure.dead for cure in diagnosis.cures[:_MAX_EVICTIONS])
         evictions += (Eviction(dead.claim.name, dead.workload, now) for dead in chosen)
+    evictions += _removed_by_users(view, diagnosis)
     unread = {claim.name for claim in eligible} - diagnosis.weighed
     kept = {each for each in view.pool.healing.kept if each.claim in unread}.union(diagnosis.kept)
     in_order = sorted(kept, key=lambda each: each.pod)[:_MAX_KEPT]
@@ -67,6 +69,14 @@ def review_healing(view: View) -> Upkeep:
         # Changes to Pods cause no sync.
         resync_after=_turn_length(view),
     )
+
+
+def _removed_by_users(view: View, diagnosis: Diagnosis) -> list[Eviction]:
+    """Return the evictions of the kept Pods that have gone, so that their replacements avoid those Nodes."""
+    # The Pod can have gone at any time since the last turn.
+    at = (view.now - DEFAULT_RESYNC_DELAY).replace(microsecond=0)
+    read = (each for each in view.pool.healing.kept if each.claim in diagnosis.weighed)
+    return [replace(each.eviction, at=at) for each in read if each.pod not in diagnosis.present]
 
 
 def _store(view: View, record: Healing) -> Upkeep:

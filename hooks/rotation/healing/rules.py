@@ -39,7 +39,7 @@ from hooks.rotation.health.verdict import (
 from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.eviction import refusing_budgets
-from hooks.rotation.model.healing import TIME_TO_JUDGE, KeptPod, Removal
+from hooks.rotation.model.healing import TIME_TO_JUDGE, Eviction, KeptPod, Removal
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
@@ -69,7 +69,7 @@ class Evidence(StrEnum):
     WORKS_ELSEWHERE = "The same version is healthy on a node that is not Drifted."
     BLAMED = "The NodePool's halt blames that node."
     NEVER_WORKED = "The Pod has never worked on that node."
-    OLDER_THAN_DRIFT = "The failure began before the image or template was changed."
+    OLDER_THAN_DRIFT = "The Pod was already failing when that node became Drifted."
     NONE = "The replacement will show whether that node is at fault."
 
 
@@ -113,6 +113,8 @@ class Diagnosis:
     kept: list[KeptPod] = field(default_factory=list)
     weighed: set[str] = field(default_factory=set)
     """The NodeClaims whose dead Pods have all been weighed."""
+    present: set[str] = field(default_factory=set)
+    """The Pods on the nodes that have been read, without those that are terminating."""
 
 
 class Examiner:
@@ -135,6 +137,8 @@ class Examiner:
             for claim in claims:
                 for dead in self._dead_pods_on(claim):
                     undecided[dead.workload.identity].append(dead)
+                pods = self._reader.pods_on(claim.node_name)
+                diagnosis.present.update(pod.key for pod in pods if not pod.deleting)
                 diagnosis.weighed.add(claim.name)
         with suppress(ReadError):
             for identity in self._workloads_to_read(sorted(undecided), turn):
@@ -367,7 +371,7 @@ def _evidence_against_node(dead: DeadPod, elsewhere: Sequence[Verdict]) -> Evide
 def _as_kept(cures: Sequence[Cure], why: str) -> list[KeptPod]:
     """Return the records of the Pods that a user should remove. Without evidence, nobody should."""
     dead = (each.dead for each in cures if each.evidence is not Evidence.NONE)
-    return [KeptPod(each.claim.name, each.pod.key, why) for each in dead]
+    return [KeptPod(Eviction(e.claim.name, e.workload, e.drifted_at), e.pod.key, why) for e in dead]
 
 
 def _may_lack_a_quorum(workload: Workload, siblings: Sequence[Verdict]) -> bool:

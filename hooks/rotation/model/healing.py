@@ -55,11 +55,17 @@ class Eviction:
 class KeptPod:
     """A dead Pod that should leave its Drifted node, but that only a user can remove."""
 
-    claim: str
+    eviction: Eviction
+    """The eviction that is due since the node's drift. It is recorded once the Pod has gone."""
     pod: str
     """The Pod's namespace and name, as ``namespace/name``."""
     why: str
     """What keeps the Pod, as a clause that follows "because"."""
+
+    @property
+    def claim(self) -> str:
+        """The name of the NodeClaim on whose node the Pod is."""
+        return self.eviction.claim
 
     @property
     def message(self) -> str:

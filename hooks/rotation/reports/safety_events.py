@@ -69,7 +69,7 @@ def failed_trial_event(pool: Pool, halt: Halt, now: datetime) -> EmitEvent:
     """Return the Warning that new nodes have failed their trial."""
     advice = "Check whether Karpenter has launched a node, and why it has not joined the cluster."
     if halt.trial.nodes:
-        advice = "Check the new node and its Pods."
+        advice = f"Run `noderotation status {pool.name}` for the next step."
     note = f"{describe_failure(halt)} {advice}"
     return _halt_event(pool, halt, names.VERIFICATION_HAS_FAILED, note, now)
 

@@ -114,7 +114,8 @@ def test_a_workload_that_stays_down_after_a_drain_pages(tmp_path: Path) -> None:
     page = Fired(
         "NodeRotationWorkloadDown",
         "Deployment shop/web is down after a rotation.",
-        "Deployment shop/web has no working Pod. That follows a rotation in NodePool api. Next step: Pin the"
+        "Deployment shop/web has no working Pod. That follows a rotation or a new image in NodePool api."
+        " Next step: Pin the"
         " image. For details, run `noderotation status api`, or `kubectl describe pods -n shop`.",
         WORKLOAD,
     )

@@ -136,18 +136,35 @@ def test_a_statefulset_under_a_default_pdb_is_up_within_minutes_of_the_pin() -> 
     assert unrequested_starts_outside_windows(run) == []
 
 
+NO_PERMISSION = (
+    'pods "db-0" is forbidden: User "hooks" cannot delete resource "pods" in API group ""'
+)
+
+
+def is_deletion_of_a_member(_: TwinStage, request: transport.Request) -> bool:
+    return request.method == "DELETE" and "/db/pods/" in request.url
+
+
 def test_without_the_permission_to_delete_pods_status_says_that_the_pdb_keeps_them() -> None:
     status = Status()
-    stage = refusing(
-        lambda _, request: request.method == "DELETE" and "/db/pods/" in request.url,
-        'pods "db-0" is forbidden: User "hooks" cannot delete resource "pods" in API group ""',
-    )
+    stage = refusing(is_deletion_of_a_member, NO_PERMISSION)
     run = play(statefulset_on_a_bad_image(status.read(PINNED + 10 * MINUTE)), make_stage=stage)
     assert len(unready_pods(run, PINNED + HOUR)) == 3
     assert "PodDisruptionBudget refuses the eviction" in status.text
     assert "lacks the permission to delete Pods" in status.text
     assert status.step["command"] == "kubectl delete pod -n db db-0 db-1 db-2"
     assert len(run.messages("DeadPodKept")) == 3
+
+
+def test_the_pods_that_a_user_deletes_instead_do_not_return_to_their_bad_nodes() -> None:
+    def delete_the_pods(app: App) -> None:
+        for pod in app.other("db").pods():
+            app.api.delete("Pod", name_of(pod), "db")
+
+    stage = refusing(is_deletion_of_a_member, NO_PERMISSION)
+    deletion = Arrival("on-call", delete_the_pods, PINNED + 20 * MINUTE)
+    run = play(statefulset_on_a_bad_image(deletion), make_stage=stage)
+    assert unready_pods(run, PINNED + 30 * MINUTE) == []
 
 
 @pytest.mark.slow

@@ -78,7 +78,7 @@ def test_a_short_app_heals_after_the_pin_no_later_than_with_stock_karpenter(
     assert set(evicted_apps(ours)) == {"shop-1"}
     assert unrequested_starts_outside_windows(ours) == []
     assert during.step["action"] == "Wait"
-    assert "has evicted Pods of Deployment shop-1/shop-1" in during.text
+    assert "Deployment shop-1/shop-1 kept failing" in during.text
     assert "will expire before" not in during.text
     assert not ours.is_halted(ours.cluster.end)
     assert breaches(ours, stock) == []

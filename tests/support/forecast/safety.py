@@ -3,8 +3,8 @@
 from datetime import timedelta
 from typing import Any
 
-from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
+from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.state.records import to_annotation
 from tests.support.forecast.dumps import (
     KEPT,

@@ -13,9 +13,9 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.trial import Halt, Trial
 from tests.support.objects.lanes import with_lane
 from tests.support.rotation.observations import SUSPENDED
 

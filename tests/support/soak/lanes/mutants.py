@@ -36,7 +36,7 @@ BROKEN_PROMISES = (
         "never two nodes with Pods of one controller",
         "one_rotation_per_workload",
         "rotation/state/workloads",
-        "{_controller(pod)} if pod.controller_kind else set()",
+        "{controller_name(pod)} if pod.controller_kind else set()",
         "set()",
     ),
     _without(

@@ -82,4 +82,4 @@ def test_evictions_are_mentioned_only_while_their_node_exists(
         )
     )
     text = said("status", POLICY, pool(marks=repair), drifted("old"))
-    assert ("has evicted Pods of Deployment shop/web" in text) == is_mentioned
+    assert ("Pods of Deployment shop/web kept failing" in text) == is_mentioned

@@ -388,7 +388,7 @@ def test_a_pod_that_cannot_be_removed_is_kept_with_the_cause(
 
 def test_without_evidence_no_user_is_asked_to_remove_a_pod() -> None:
     found = diagnose(stopped("db-0", do_not_disrupt="true"), claims=LONG_DRIFTED)
-    assert found == Diagnosis(weighed={"new"})
+    assert found == Diagnosis(weighed={"new"}, present={"shop/db-0"})
 
 
 def test_a_kept_pod_does_not_delay_the_healing_of_another_workload() -> None:
@@ -401,7 +401,8 @@ def test_a_kept_pod_does_not_delay_the_healing_of_another_workload() -> None:
     "world", [{"error": ReadError("no")}, {"denial": ReadTimeoutError("late")}]
 )
 def test_a_failed_read_decides_nothing(world: dict[str, Any]) -> None:
-    assert diagnose(stopped("db-0"), **world) == Diagnosis(weighed={"second"})
+    found = diagnose(stopped("db-0"), **world)
+    assert (found.cures, found.kept, found.weighed) == ([], [], {"second"})
 
 
 def test_a_node_that_is_not_drifted_is_not_outdated_whatever_its_hash() -> None:

@@ -7,10 +7,10 @@ import pytest
 
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Trouble, Urgency
-from hooks.rotation.model.healing import Healing, KeptPod
+from hooks.rotation.model.healing import Eviction, Healing, KeptPod
 from hooks.rotation.model.moves import Returns
 from hooks.rotation.model.present import Action
-from hooks.rotation.model.records import Broken, Unrecovered
+from hooks.rotation.model.records import Broken, Unrecovered, Workload
 from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.reports.failed_workloads import find_troubles
 from hooks.rotation.reports.incident import is_halt_urgent
@@ -32,9 +32,10 @@ from tests.support.servers.halts import HALT
 
 DOWN = [Trouble("", WEB, Urgency.WORKLOAD_DOWN, in_incident=True)]
 FAULTY = node("a", "200h")
+DUE = Eviction("a", Workload("shop", "Deployment", "web"), NOW)
 HALTED = ours(verification_failed=to_annotation(Halt(1, NOW, Trial(NOW, nodes=("a",)))))
 KEEPING = ours(
-    repair=to_annotation(Healing(kept=(KeptPod("a", "shop/web-a", "a webhook denies it"),)))
+    repair=to_annotation(Healing(kept=(KeptPod(DUE, "shop/web-a", "a webhook denies it"),)))
 )
 
 
@@ -96,7 +97,7 @@ def test_a_halt_is_urgent_until_a_node_shows_another_image(image: str, *, is_urg
 
 def test_the_page_for_kept_pods_says_to_delete_those_of_one_namespace() -> None:
     kept = tuple(
-        KeptPod("a", key, "a webhook denies it") for key in ("shop/a", "shop/b", "shop2/c")
+        KeptPod(DUE, key, "a webhook denies it") for key in ("shop/a", "shop/b", "shop2/c")
     )
     keeping = pool(marks=ours(repair=to_annotation(Healing(kept=kept))))
     world = (policy(), keeping, FAULTY, deployment("web"), dead_pod())

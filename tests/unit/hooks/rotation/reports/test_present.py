@@ -13,7 +13,7 @@ from hooks.cluster.events import event_body
 from hooks.protocol.core import parse_pod
 from hooks.rotation.context import View
 from hooks.rotation.health.workload_keys import workload_key
-from hooks.rotation.model.healing import Healing, KeptPod
+from hooks.rotation.model.healing import Eviction, Healing, KeptPod
 from hooks.rotation.model.moves import FailedWorkload, MoveState, MovingWorkload, Return, Returns
 from hooks.rotation.model.nodes import ABORTED_BY_USER
 from hooks.rotation.model.present import Action, Condition, Present
@@ -287,7 +287,9 @@ def test_the_status_of_a_halt_names_no_node_or_pod_that_is_gone() -> None:
 def test_the_status_names_a_pod_that_is_kept_for_a_missing_permission() -> None:
     why = "its PodDisruptionBudget refuses the eviction, and noderotation lacks the permission to delete Pods"
     marks = halt() | ours(
-        repair=to_annotation(Healing(kept=(KeptPod("new", "shop/web-new", why),)))
+        repair=to_annotation(
+            Healing(kept=(KeptPod(Eviction("new", WEB, NOW), "shop/web-new", why),))
+        )
     )
     rules = policy(rotateDrifted=True, drift={"repairOutsideWindows": True})
     world = (rules, pool(marks=marks), PINNED, OUTDATED, deployment("web"), DOWN)
