@@ -1,6 +1,6 @@
 """Keeps the record of the evictions of dead Pods, and finds out what each has shown."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
@@ -9,8 +9,9 @@ from typing import Final
 from hooks.rotation.checks.may_start.closing import can_spare_node, stranded_follower
 from hooks.rotation.context import Governed, View
 from hooks.rotation.healing.rules import Examiner
+from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.sampling import share_of
-from hooks.rotation.model.healing import TIME_TO_JUDGE, Eviction
+from hooks.rotation.model.healing import TIME_TO_JUDGE, Eviction, KeptPod
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import Reader, ReadError
@@ -47,17 +48,33 @@ def _outcome(
     if eviction.is_undecided(view.now):
         siblings = examiner.siblings_of(eviction.workload)
         replacements = [each for each in siblings if each.pod.is_newer(eviction.at)]
-        # The Pod has recovered in time, or its eviction was refused.
-        if not replacements and any(each.pod.node_name == origin for each in siblings):
+        # The Pod has recovered in time, or its eviction was refused. One that still stops is not listed.
+        has_stayed = not replacements and any(each.pod.node_name == origin for each in siblings)
+        if has_stayed and len(siblings) >= read_health(reader, eviction.workload).size:
             return None
         if _has_not_helped(view, examiner, replacements, eviction):
             return replace(eviction, in_vain=True)
+    return None if _is_needed(view, governed, reader, eviction) else eviction
+
+
+def with_needed_nodes(
+    view: View, governed: Governed, reader: Reader, kept: Iterable[KeptPod]
+) -> Iterator[KeptPod]:
+    """Yield the kept Pods. The eviction counts as in vain where other Pods need the Node to stay open."""
+    for each in kept:
+        is_needed = True
+        with suppress(ReadError):
+            is_needed = _is_needed(view, governed, reader, each.eviction)
+        yield replace(each, eviction=replace(each.eviction, in_vain=is_needed))
+
+
+def _is_needed(view: View, governed: Governed, reader: Reader, eviction: Eviction) -> bool:
+    """Return whether other Pods would stay Pending if the Node were closed."""
+    claim = view.claim_named(eviction.claim)
     if claim is None:
-        return eviction
-    # Other Pods must not stay Pending because of a closed Node.
+        return False
     candidate = governed.candidate(reader, claim, Mode.SURGE)
-    is_needed = not can_spare_node(candidate) or stranded_follower(candidate, Jobs())
-    return None if is_needed else eviction
+    return not can_spare_node(candidate) or bool(stranded_follower(candidate, Jobs()))
 
 
 def _has_not_helped(

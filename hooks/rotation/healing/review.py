@@ -12,7 +12,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.context import Governed, View
 from hooks.rotation.healing.events import dead_pod_event, kept_pod_event
-from hooks.rotation.healing.outcomes import judged, worth_keeping
+from hooks.rotation.healing.outcomes import judged, with_needed_nodes, worth_keeping
 from hooks.rotation.healing.rules import Cure, Diagnosis, Examiner
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.drift import is_corrected, is_outdated
@@ -136,6 +136,8 @@ def _examine(
     first = [claim for claim in eligible if claim.node_name in awaited][:MAX_EXAMINED]
     claims = {claim.name: claim for claim in (*first, *share_of(eligible, MAX_EXAMINED, turn))}
     diagnosis = examiner.diagnose(list(claims.values()), turn)
+    first_kept = sorted(diagnosis.kept, key=lambda each: each.pod)[:_MAX_KEPT]
+    diagnosis.kept = list(with_needed_nodes(view, governed, reader, first_kept))
     return diagnosis, judged(view, governed, reader, examiner, turn)
 
 

@@ -25,7 +25,12 @@ from hooks.rotation.context import View
 from hooks.rotation.disruption.managed import heals_by_drift
 from hooks.rotation.healing.obstacles import obstacle_to_removal, refusal_of_dry_run
 from hooks.rotation.health.controllers import first_unready_predecessor, version_of, workload_of
-from hooks.rotation.health.dead_pods import is_dead, may_replay_a_log, read_siblings
+from hooks.rotation.health.dead_pods import (
+    is_dead,
+    may_be_a_standby,
+    may_replay_a_log,
+    read_siblings,
+)
 from hooks.rotation.health.revisions import claim_of_node, expected_revision, proven_at
 from hooks.rotation.health.sampling import share_of
 from hooks.rotation.health.shortages import short_since
@@ -153,7 +158,10 @@ class Examiner:
         """Add to the diagnosis what the dead Pods of one workload need."""
         workload = found[0].workload
         siblings = self.siblings_of(workload)
-        elsewhere = [each for each in siblings if self.is_current(each.pod.node_name)]
+        # A release that fails everywhere says nothing about the version that it was meant to replace.
+        versions = {version_of(each.pod) for each in found}
+        alike = (each for each in siblings if version_of(each.pod) in versions)
+        elsewhere = [each for each in alike if self.is_current(each.pod.node_name)]
         # A workload that was broken before its Pod was replaced has a new Pod, but an old shortage.
         short = short_since(self._reader, workload)
         cures = []
@@ -205,7 +213,9 @@ class Examiner:
         if not is_dead(dead.pod, self._now, self._terms_of(dead.pod, needs)):
             return True
         is_certain = evidence in {Evidence.WORKS_ELSEWHERE, Evidence.BLAMED}
-        if not is_certain and any(each.is_failing for each in elsewhere):
+        alike = (each.pod for each in siblings if version_of(each.pod) == version_of(dead.pod))
+        is_standby = may_be_a_standby(dead.verdict, dead.workload, alike)
+        if not is_certain and (is_standby or any(each.is_failing for each in elsewhere)):
             return True
         # An eviction in vain is repeated only after something has changed.
         recovered = max((each.since for each in elsewhere if each.is_healthy), default=ALWAYS)
@@ -292,8 +302,9 @@ class Examiner:
 
     def _time_to_start(self, workload: Workload, pods: Sequence[Pod]) -> timedelta:
         """Return twice the time that the workload's Pods are known to need, or zero if that is unknown."""
+        # One failed probe long ago looks like a slow start, so the quickest Pod counts.
         measured = (2 * time_needed_to_start(pod) for pod in pods if pod.ready)
-        return max((time_to_start(self._view, workload), *measured))
+        return max((time_to_start(self._view, workload), min(measured, default=ZERO)))
 
     def is_current(self, node: str) -> bool:
         """Return whether the named Node exists and is not Drifted."""
@@ -369,8 +380,9 @@ def _evidence_against_node(dead: DeadPod, elsewhere: Sequence[Verdict]) -> Evide
 
 
 def _as_kept(cures: Sequence[Cure], why: str) -> list[KeptPod]:
-    """Return the records of the Pods that a user should remove. Without evidence, nobody should."""
-    dead = (each.dead for each in cures if each.evidence is not Evidence.NONE)
+    """Return the records of the Pods that a user should remove. That pages, so it needs firm evidence."""
+    weak = {Evidence.NONE, Evidence.NEVER_WORKED}
+    dead = (each.dead for each in cures if each.evidence not in weak)
     return [KeptPod(Eviction(e.claim.name, e.workload, e.drifted_at), e.pod.key, why) for e in dead]
 
 

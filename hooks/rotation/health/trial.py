@@ -17,7 +17,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.health.controllers import has_stopping_pod, workload_of
-from hooks.rotation.health.dead_pods import read_siblings
+from hooks.rotation.health.dead_pods import may_be_a_standby, read_siblings
 from hooks.rotation.health.recovery import terms_after_drain
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.shortages import short_since
@@ -30,7 +30,7 @@ from hooks.rotation.health.verdict import (
 )
 from hooks.rotation.health.versions import is_restarted_since, version_hash
 from hooks.rotation.health.workload_keys import workload_key
-from hooks.rotation.model.durations import ALWAYS, add_clamped
+from hooks.rotation.model.durations import ALWAYS, ZERO, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
@@ -108,7 +108,7 @@ def with_successors(stored: Trial | None, recent: Sequence[VerificationRecord]) 
 def steady_versions(pods: Iterable[Pod], now: datetime, timeout: timedelta) -> set[str]:
     """Return the versions of those long-running Pods that are Ready, and have had no recent trouble."""
     services = (pod for pod in pods if pod.ready and not pod.runs_to_completion)
-    return {version_hash(pod) for pod in services if not is_unsteady(pod, now, timeout)}
+    return {version_hash(pod) for pod in services if not is_unsteady(pod, now, timeout, FIRST_HOUR)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,7 +151,9 @@ class Hearing:
         pods = sorted(self.reader.pods_on(node), key=lambda pod: pod.key)
         verdicts = [judge(pod, self.now, terms) for pod in pods if not pod.is_daemon]
         running = (e for e in verdicts if is_disrupted(e.pod) and not e.pod.deleting)
-        yield from (e for e in running if e.is_failing and e.sign is not Sign.LOST)
+        # Each run of a broken CronJob is another workload, and would crowd the witnesses out.
+        failing = (e for e in running if e.is_failing and e.cause is not Cause.WORKLOAD)
+        yield from (each for each in failing if each.sign is not Sign.LOST)
         # Any node can be lost, so all its Pods count as one: the first that it has lost.
         lost = [e for e in verdicts if e.sign is Sign.LOST and self.now - e.since < FIRST_HOUR]
         services = (each for each in lost if not each.pod.runs_to_completion)
@@ -184,12 +186,14 @@ class Hearing:
         if not verdict.is_failing or self._fails_alike(verdict, on_old_nodes, terms, began):
             return None
         short = short_since(self.reader, workload)
-        if rotation is None and self._may_be_a_standby(verdict, workload, siblings, short):
+        # The shortage that has caused a launch is younger than this.
+        was_short = ALWAYS < short < add_clamped(self.trial.since, -timeout)
+        if rotation is None and (was_short or may_be_a_standby(verdict, workload, siblings)):
             return None
         # An app that has lost its database was short before its latest Pods were created.
-        failed_on_arrival = not has_worked(verdict) and not pod.is_newer(
-            add_clamped(short, timeout)
-        )
+        unready = (judge(each, now, terms) for each in siblings if not each.ready)
+        have_worked = any(map(has_worked, (verdict, *unready)))
+        failed_on_arrival = not have_worked and not pod.is_newer(add_clamped(short, timeout))
         # A lost Pod is the node's doing, so no sibling has to show that the workload works.
         works_on_old_node = bool(steady) or failed_on_arrival or verdict.sign is Sign.LOST
         verdict = self._weighed(verdict, workload, siblings, terms)
@@ -239,7 +243,8 @@ class Hearing:
         if verdict.sign.is_error or verdict.sign is Sign.LOST:
             return verdict
         # The Pod may need a lock or a volume of its predecessor.
-        if has_stopping_pod(self.reader, workload, self.now):
+        is_down = not any(each.ready for each in siblings)
+        if is_down and has_stopping_pod(self.reader, workload, self.now):
             return replace(verdict, cause=Cause.UNKNOWN)
         # Any Pod can hang now and then. A revision on which half of the workload's Pods work is no cause.
         on_trial = [each.ready for each in siblings if self._is_on_trial(each.node_name)]
@@ -282,12 +287,12 @@ class Hearing:
             if rotation is None
             else terms_after_drain(rotation, self.safety, workload)
         )
+        # One failed probe long ago looks like a slow start, so the quickest Pod counts.
+        quickest = min(map(time_needed_to_start, working), default=ZERO)
         neighbours = (each for each in self.reader.pods_on(pod.node_name) if is_disrupted(each))
         return replace(
             terms,
-            time_to_start=max(
-                (terms.time_to_start, *(2 * time_needed_to_start(e) for e in working))
-            ),
+            time_to_start=max(terms.time_to_start, 2 * quickest),
             has_healthy_neighbour=any(
                 judge(e, self.now, Terms(timeout)).is_healthy for e in neighbours
             ),
@@ -298,32 +303,23 @@ class Hearing:
     def _fails_alike(
         self, failed: Verdict, pods: Sequence[Pod], terms: Terms, began: datetime
     ) -> bool:
-        """Return whether a Pod of the workload fails in the same way on an old node.
+        """Return whether a Pod of the same version fails in the same way on an old node.
 
         ``began`` is the start of the rotation that has moved the failed Pod, or else of the trial.
         """
-        on_old_nodes = [judge(pod, self.now, terms) for pod in pods]
-        working = {version_hash(each.pod) for each in on_old_nodes if each.is_healthy}
+        # A release that is stuck says nothing about the version that it was meant to replace.
+        alike = (pod for pod in pods if version_hash(pod) == version_hash(failed.pod))
+        on_old_nodes = [judge(pod, self.now, terms) for pod in alike]
+        some_work = any(each.is_healthy for each in on_old_nodes)
         for other in on_old_nodes:
             if other.sign.is_error:
                 return True
             # A Pod that had hung before then, while others of its version worked, explains nothing.
-            is_telling = other.since >= began or version_hash(other.pod) not in working
+            is_telling = other.since >= began or not some_work
             # Nor does a Pod that hangs explain a crash.
             if other.is_failing and is_telling and not failed.sign.is_error:
                 return True
         return False
-
-    def _may_be_a_standby(
-        self, failed: Verdict, workload: Workload, siblings: Sequence[Pod], short: datetime
-    ) -> bool:
-        """Return whether only the workload's leader may be meant to be Ready."""
-        # The shortage that has caused a launch is younger than this.
-        before = add_clamped(self.trial.since, -self.safety.recovery_timeout)
-        if ALWAYS < short < before:
-            return True
-        has_one_leader = workload.kind != "Deployment" and sum(pod.ready for pod in siblings) == 1
-        return has_one_leader and failed.sign is Sign.NOT_READY
 
     def _broken_by(self, workload: Workload) -> str:
         """Return the NodeClaim whose rotation has left the workload broken for an unknown cause, or ""."""

@@ -39,11 +39,15 @@ class ControlGroup:
     timeout: timedelta
     now: datetime
 
-    def explains(self, failure: Verdict) -> bool:
+    def explains(self, failure: Verdict, *, works_on_old_node: bool) -> bool:
         """Return whether the failure on a new node is no evidence against that node for now."""
         began = failing_since(failure)
         # Only time tells a bad image that has taken its clients down from a dependency that will be back.
-        is_in_doubt = has_worked(failure) and self.now - began < _BENEFIT_OF_THE_DOUBT
+        is_recent = self.now - began < _BENEFIT_OF_THE_DOUBT
+        # The outage of other workloads must not hide for ever that this one works on old nodes.
+        if works_on_old_node and not is_recent:
+            return False
+        is_in_doubt = has_worked(failure) and is_recent
         return self.fails_too(failure, before=NEVER if is_in_doubt else began - _PROBE_DELAY)
 
     def fails_too(self, failure: Verdict, before: datetime = NEVER) -> bool:

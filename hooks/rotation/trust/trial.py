@@ -269,7 +269,9 @@ def _failure_of_pods(view: View, trial: Trial, failures: Sequence[FailingPod]) -
     hosts = {each.pod.node_name for each in failures}
     others = [claim for claim in _old_claims(view) if claim.node_name not in hosts]
     old = read_control_group(view.reader, view.obs, others, view.terms)
-    unexplained = [each for each in failures if not old.explains(each.verdict)]
+    unexplained = [
+        e for e in failures if not old.explains(e.verdict, works_on_old_node=e.works_on_old_node)
+    ]
     witnesses = evidence_for_a_halt(unexplained, trial, view.now)
     if not witnesses:
         return None

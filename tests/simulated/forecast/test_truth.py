@@ -148,7 +148,8 @@ def test_a_rollout_waits_for_the_drift_soak_after_its_first_node() -> None:
         stage.api.apply_objects(policy(world.name, rotateDrifted=True, drift={"soak": "12m"}))
         made = compare(stage, [world], replace(ASSUMED, span=20 * MINUTE))
     first, second, third = (each.at for each in planned(made))
-    assert second - first == 12 * MINUTE
+    # The soak begins with the first Pod, after the minute in which the node starts.
+    assert 13 * MINUTE <= second - first < 14 * MINUTE
     assert third - second < 5 * MINUTE
 
 

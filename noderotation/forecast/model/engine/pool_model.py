@@ -111,7 +111,7 @@ class PoolModel:
         else:
             situation = self.state.situation(lane.number)
         situation.timetable = self.timetable()
-        situation.soak_starts = self.evidence.soak_starts
+        situation.soak_starts = self.canaries.soak_starts
         situation.ahead = NOTHING_AHEAD if self.ahead is None else self.ahead.plan
         return situation
 

@@ -153,6 +153,8 @@ class CanaryPredictor:
         self._policy = policy
         self._revision = evidence.revision
         self._proven = evidence.proven
+        self.soak_starts = dict(evidence.soak_starts)
+        """When each new node has got its first Pods, from which ``drift.soak`` counts."""
         self._has_failed = obs.pool.is_under_suspicion
         self._moved_pods_blocker = evidence.moved_pods_blocker
         self._failures = [each for each in evidence.failures if each.verdict.deadline <= obs.now]
@@ -184,6 +186,7 @@ class CanaryPredictor:
     def record_new_node(self, node: SimulatedNode, ready_at: datetime) -> None:
         """Record that the Pods of ``node`` run on a new node from ``ready_at`` on."""
         if node.load.moved:
+            self.soak_starts.setdefault(node.successor_name, ready_at)
             self._prove(add_clamped(ready_at, self._policy.safety.canary_soak))
 
     def verify(

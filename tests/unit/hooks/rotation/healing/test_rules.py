@@ -111,7 +111,12 @@ def test_a_dead_pod_is_evicted(dead: Pod) -> None:
         pytest.param(stopped("db-0", controller_kind=""), id="no controller"),
         pytest.param(stopped("db-0", node="current"), id="its node is not Drifted"),
         pytest.param(
-            stopped("db-0", last_crash=Crash("OOMKilled", 1, 9 * HOUR, NOW - HOUR), restarts=1),
+            stopped(
+                "db-0",
+                last_crash=Crash("OOMKilled", 1, 9 * HOUR, NOW - HOUR),
+                restarts=1,
+                volumes=(Volume("data"),),
+            ),
             id="it may replay a log",
         ),
         pytest.param(stillborn("db-0", AFTER_THE_DRIFT), id="it may start slowly"),

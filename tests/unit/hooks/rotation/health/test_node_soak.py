@@ -112,7 +112,9 @@ def down_on(nodes: int) -> list[Pod]:
 
 
 def test_a_node_that_cannot_be_checked_has_not_soaked() -> None:
-    excused = [replace(each, problem="InvalidImageName") for each in down_on(4)]
+    long_ago = dict.fromkeys(("created", "started", "ready_since"), NOW - 2 * SOAK)
+    leaders = [pod(f"app{n}-1", f"new-{n}", **long_ago) for n in range(4)]
+    excused = [*down_on(4), *leaders]
     assert not must_wait(excused)
     assert must_wait(excused, error=ReadError("refused"))
     with pytest.raises(ReadTimeoutError):

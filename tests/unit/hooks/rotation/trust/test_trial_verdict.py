@@ -97,7 +97,8 @@ RELEASE = {"app": "db", "controller-revision-hash": "2"}
         ),
         pytest.param(FAILING[1:], id="only the leader is Ready"),
         pytest.param(
-            [replace(FAILING[0], ready_since=NOW - 9 * HOUR), *FAILING[1:]], id="a slow start"
+            [*(replace(each, ready_since=NOW - 9 * HOUR) for each in FAILING[:2]), *FAILING[2:]],
+            id="a slow start",
         ),
     ],
 )
@@ -174,7 +175,12 @@ def clients(ago: timedelta, count: int = 2) -> list[Pod]:
         pytest.param([*hung(20 * MINUTE), *clients(2 * HOUR)], True, id="two old failures"),
         pytest.param([*hung(20 * MINUTE), *clients(19 * MINUTE)], False, id="the others follow"),
         pytest.param([*hung(61 * MINUTE), *clients(HOUR)], True, id="for an hour"),
-        pytest.param([*hung(3 * HOUR), *clients(183 * MINUTE)], False, id="the others were first"),
+        pytest.param(
+            [*hung(50 * MINUTE), *clients(53 * MINUTE)], False, id="the others were first"
+        ),
+        pytest.param(
+            [*hung(3 * HOUR), *clients(183 * MINUTE)], True, id="but it works on old nodes"
+        ),
         pytest.param([*FAILING, *clients(16 * MINUTE)], True, id="it has never worked"),
         pytest.param(
             [*hung(20 * MINUTE, problem=REJECTED), *clients(25 * MINUTE)], True, id="a rejection"
