@@ -1,5 +1,6 @@
 """Tests from when ``drift.soak`` counts on a node, and how few nodes a sync reads to find that out."""
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -16,7 +17,7 @@ from hooks.rotation.model.pods import Crash, Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from tests.support.rotation.drift_soak import POLICY, POOL, SOAK, drifted, node
-from tests.support.rotation.health_objects import MINUTE, NOW, pod, reader_of
+from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, pod, reader_of
 from tests.support.rotation.moved import trial
 from tests.support.rotation.observations import observed
 from tests.support.rotation.repair_objects import HOUR, NEW, OLD, stopped
@@ -103,7 +104,8 @@ def must_wait(
     new = [node(f"new-{n}", 2 * SOAK) for n in range(9)]
     record = trial(since=NOW - 3 * SOAK, versions=version_hashes(pods), loaded=loaded)
     obs = observed(NOW, replace(POOL, trial=record), (POLICY,), (*old, *new))
-    starts = read_soak_starts(reader_of(*pods, error=error), obs, POLICY)
+    wanted = Counter(each.controller_name for each in pods)
+    starts = read_soak_starts(reader_of(*pods, wanted=wanted, error=error), obs, POLICY)
     return rollout_blocker(obs, SOAK, starts) is not None
 
 
@@ -112,8 +114,7 @@ def down_on(nodes: int) -> list[Pod]:
 
 
 def test_a_node_that_cannot_be_checked_has_not_soaked() -> None:
-    long_ago = dict.fromkeys(("created", "started", "ready_since"), NOW - 2 * SOAK)
-    leaders = [pod(f"app{n}-1", f"new-{n}", **long_ago) for n in range(4)]
+    leaders = [pod(f"app{n}-1", f"new-{n}", ready_since=LAST_WEEK) for n in range(4)]
     excused = [*down_on(4), *leaders]
     assert not must_wait(excused)
     assert must_wait(excused, error=ReadError("refused"))
