@@ -20,7 +20,7 @@ from tests.support.rotation.drift_soak import POLICY, POOL, SOAK, drifted, node
 from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, pod, reader_of
 from tests.support.rotation.moved import trial
 from tests.support.rotation.observations import observed
-from tests.support.rotation.repair_objects import HOUR, NEW, OLD, stopped
+from tests.support.rotation.repair_objects import HOUR, NEW, OLD, stillborn, stopped
 
 
 def since(*pods: Pod, loaded: datetime = NEW.created) -> datetime:
@@ -115,7 +115,7 @@ def down_on(nodes: int) -> list[Pod]:
 
 def test_a_node_that_cannot_be_checked_has_not_soaked() -> None:
     leaders = [pod(f"app{n}-1", f"new-{n}", ready_since=LAST_WEEK) for n in range(4)]
-    excused = [*down_on(4), *leaders]
+    excused = [*(stillborn(f"app{n}-0", node=f"new-{n}") for n in range(4)), *leaders]
     assert not must_wait(excused)
     assert must_wait(excused, error=ReadError("refused"))
     with pytest.raises(ReadTimeoutError):
