@@ -175,7 +175,7 @@ class Examiner:
                 continue
             cure = Cure(dead, evidence, removal)
             if why := obstacle_to_removal(self._view, self._reader, self._policy, dead.pod):
-                diagnosis.kept += _as_kept((cure,), why)
+                diagnosis.kept += self._as_kept((cure,), why)
             elif self._may_go_now(cure, siblings, elsewhere):
                 cures.append(cure)
         if not cures:
@@ -186,7 +186,7 @@ class Examiner:
             chosen = cures
         chosen = chosen or [min(cures, key=self._rank_as_scout)]
         if why := refusal_of_dry_run(self._reader, chosen[0].dead.pod, chosen[0].removal):
-            diagnosis.kept += _as_kept(cures, why)
+            diagnosis.kept += self._as_kept(cures, why)
         else:
             # A Pod that is Ready between its crashes is removed only during the next one.
             diagnosis.cures += (each for each in chosen if not each.dead.pod.ready)
@@ -262,6 +262,17 @@ class Examiner:
         if _may_lack_a_quorum(dead.workload, siblings):
             return True
         return not self._has_sent_a_scout(dead, siblings, elsewhere)
+
+    def _as_kept(self, cures: Sequence[Cure], why: str) -> list[KeptPod]:
+        """Return the records of the Pods that must go another way. That can page, so it needs evidence."""
+        weak = {Evidence.NONE}
+        # An app that works nowhere must wake nobody. But only this record lets Karpenter's drift help.
+        if not heals_by_drift(self._pool, self._policy):
+            weak.add(Evidence.NEVER_WORKED)
+        dead = (each.dead for each in cures if each.evidence not in weak)
+        return [
+            KeptPod(Eviction(e.claim.name, e.workload, e.drifted_at), e.pod.key, why) for e in dead
+        ]
 
     # --- What the rules read. ---
 
@@ -377,13 +388,6 @@ def _evidence_against_node(dead: DeadPod, elsewhere: Sequence[Verdict]) -> Evide
     if not has_worked(dead.verdict):
         return Evidence.NEVER_WORKED
     return Evidence.OLDER_THAN_DRIFT if dead.began <= dead.drifted_at else Evidence.NONE
-
-
-def _as_kept(cures: Sequence[Cure], why: str) -> list[KeptPod]:
-    """Return the records of the Pods that a user should remove. That pages, so it needs firm evidence."""
-    weak = {Evidence.NONE, Evidence.NEVER_WORKED}
-    dead = (each.dead for each in cures if each.evidence not in weak)
-    return [KeptPod(Eviction(e.claim.name, e.workload, e.drifted_at), e.pod.key, why) for e in dead]
 
 
 def _may_lack_a_quorum(workload: Workload, siblings: Sequence[Verdict]) -> bool:

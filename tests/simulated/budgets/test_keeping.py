@@ -200,7 +200,9 @@ def test_a_halt_holds_back_consolidation_until_it_ends(stage: Managed) -> None:
     stage.govern()
     claim = next(each for each in stage.api.find("NodeClaim") if name_of(each).startswith("pa"))
     trial = replace(HALT.trial, new=parse_nodeclaim(claim).revision)
-    stage.mark(names.VERIFICATION_FAILED, to_annotation(replace(HALT, at=stage.now(), trial=trial)))
+    # No window may test a failure under load.
+    halt = replace(HALT, at=stage.now(), trial=trial, worked_for=3600)
+    stage.mark(names.VERIFICATION_FAILED, to_annotation(halt))
     stage.skip(10 * DAY)
     assert stage.blocks("Underutilized")
     assert not stage.blocks("Underutilized", name="pb")

@@ -130,7 +130,8 @@ def test_an_edit_during_a_halt_gives_no_node_the_bad_image(governed: Managed, ed
     stage.drift()
     stage.pause(30)
     revision = claim.revision._replace(nodepool_hash=stage.marks()[names.NODEPOOL_HASH_ANNOTATION])
-    halt = replace(HALT, at=stage.now(), trial=replace(HALT.trial, new=revision))
+    # No window may test a failure under load.
+    halt = replace(HALT, at=stage.now(), trial=replace(HALT.trial, new=revision), worked_for=3600)
     stage.mark(names.VERIFICATION_FAILED, to_annotation(halt))
     spec = stage.api.get("RotationPolicy", "nightly")["spec"]
     if edit == "rename":

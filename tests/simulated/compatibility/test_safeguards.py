@@ -108,13 +108,13 @@ def test_a_template_edit_replaces_the_dead_pod_whose_recovery_ends_the_halt(
 
 
 @every_halt
-def test_an_edited_template_is_tested_by_a_rotation_only_in_the_next_window(
+def test_no_window_drains_a_healthy_node_for_an_edit_that_has_not_helped(
     stored: Cluster,
 ) -> None:
     course = _after_an_edit_that_has_not_helped(stored)
     assert "RotationResumed" not in _sync(course, 4, seconds_apart=5 * 3600)
     course.cluster.now = "2026-11-30T18:00:00Z"
-    assert {"RotationResumed", "RotationStarted"} <= set(_sync(course, 5))
+    assert {"RotationResumed", "RotationStarted"}.isdisjoint(_sync(course, 5))
 
 
 def _is_halted_without_a_fix(stored: Cluster) -> bool:

@@ -143,5 +143,4 @@ def test_every_reason_why_a_claim_is_passed_over_is_seen() -> None:
         "optedOut", "disrupted", "noSuccessor", "endlessDrain", "workloadBusy",
         "jobProtected", "disruptionNotAllowed", "podProtected", "workloadDegraded", "healthUnknown",
         "jobRunning", "moveNotPermitted", "waitingAfterReturn", "driftSoak", "halted", "outsideWindow",
-        "coolingDown",
     }  # fmt: skip

@@ -243,7 +243,7 @@ def test_a_request_for_a_halted_pool_says_once_where_the_next_step_is(
     (obstacle,) = told["obstacles"]
     assert told["doneBy"] is None
     assert obstacle.startswith("Rotations are halted. Run `noderotation status api`")
-    assert "After NodeClaim api-0 was rotated" in obstacle
+    assert "Pods failed on new nodes. NodeClaim api-0 had just been rotated." in obstacle
 
 
 def test_an_estimate_needs_no_permission_to_list_deployments(server: StandIn, run: Run) -> None:
