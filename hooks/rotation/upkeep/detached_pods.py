@@ -49,7 +49,8 @@ def with_detached_pods(view: View, decision: Decision) -> Decision:
 
 
 def _restores(view: View, pods: Sequence[Pod]) -> list[RestorePod]:
-    return [RestorePod(pod.namespace, pod.name, _is_replaced(view, pod)) for pod in pods]
+    judged = ((pod, _is_replaced(view, pod)) for pod in pods)
+    return [RestorePod(p.namespace, p.name, failed, failed and p.ready) for p, failed in judged]
 
 
 def _is_healing(view: View) -> bool:

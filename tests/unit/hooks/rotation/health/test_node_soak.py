@@ -72,9 +72,7 @@ NEIGHBOUR = pod("web-0", "new", created=NEW.created, started=NEW.created, ready_
         pytest.param(
             [stopped("db-0"), stopped("db-1", node="old"), NEIGHBOUR], NEW.created, id="everywhere"
         ),
-        pytest.param(
-            [stopped("db-0"), stopped("db-1", node="old")], NEVER, id="nothing else works"
-        ),
+        pytest.param([stopped("new-app-0")], NEVER, id="a new app, and nothing else"),
         pytest.param(
             [stopped("db-0"), pod("db-1", "old", ready=False, ready_since=OLD.created), NEIGHBOUR],
             NEW.created,
