@@ -42,6 +42,20 @@ def can_be_detached(run: Timeline, pod: Obj, at: datetime) -> bool:
     return any(not each["spec"].get("paused") for each in run.before("Deployment", at, app))
 
 
+def has_ready_replacement(run: Timeline, pod: Obj, at: datetime) -> bool:
+    """Return whether the Pod is detached, and all Pods that its workload has got since then are Ready.
+
+    Such a Pod is surplus, and is evicted even if it is Ready between two crashes. See
+    docs/reference/safety.md#healing.
+    """
+    detach = run.life_of("Pod", pod["metadata"]["uid"]).first(is_detached)
+    if detach is None or not is_detached(pod):
+        return False
+    pods = run.before("Pod", at + timedelta.resolution, namespace_of(pod))
+    replacements = [each for each in pods if time_of(each) >= detach.at]
+    return bool(replacements) and all(map(is_serving, replacements))
+
+
 def misused_detaches(run: Timeline) -> Iterator[str]:
     """Yield each Pod that was detached without a reason, or that stayed detached after its reason ended."""
     for life in run.lives("Pod"):

@@ -28,7 +28,7 @@ from tests.support.twin.deadline_rules import (
     healthy_nodes_past_max_age,
     healthy_nodes_that_expired,
 )
-from tests.support.twin.detach_rules import misused_detaches
+from tests.support.twin.detach_rules import has_ready_replacement, misused_detaches
 from tests.support.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.support.twin.measures import explained_outages, outages
 from tests.support.twin.move_rules import (
@@ -416,7 +416,8 @@ def _evictions_of_living_pods(run: Timeline) -> Iterator[str]:
         claims = run.before("NodeClaim", eviction.at + timedelta.resolution)
         drifted = {e["status"].get("nodeName") for e in claims if is_true(e, "Drifted")}
         what = f"Pod {name_of(pod)} was evicted outside a move on {eviction.at:%a %d %b %H:%M}"
-        if is_serving(pod) or eviction.at - time_of(pod) < _RECOVERY_TIMEOUT:
+        is_living = is_serving(pod) and not has_ready_replacement(run, pod, eviction.at)
+        if is_living or eviction.at - time_of(pod) < _RECOVERY_TIMEOUT:
             yield f"{what}, although it was not dead"
         elif node_of(pod) not in drifted:
             yield f"{what}, although its node was not Drifted"
