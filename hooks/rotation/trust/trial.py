@@ -203,13 +203,19 @@ def _current_trial(
         )
     ]
     latest = max((*(claim.created for claim in new[:1]), *starts[1:]), default=ALWAYS)
-    if not old and view.now - latest > _SHORTEST_TRIAL:
+    # The last Drifted node can be lost before its replacement has started.
+    has_current = any(claim.name in own and not claim.drifted for claim in claims)
+    if not old and has_current and view.now - latest > _SHORTEST_TRIAL:
         return None, []
     # A trial outlasts its nodes, which the morning may bring back. Another revision begins it again.
     if stored is None or (new and not any(claim.revision.is_like(stored.new) for claim in new)):
-        if min(starts) == NEVER:
+        if min(starts) < NEVER:
+            stored = _new_trial(min(starts), old, new, tests, versions=so_far.versions)
+        elif stored is not None and not new[-1].revision.is_like(stored.old):
+            # Only the record still knows what has worked on the old nodes.
+            stored = replace(stored, new=new[-1].revision, loaded=None)
+        else:
             return None, []
-        stored = _new_trial(min(starts), old, new, tests, so_far.versions)
     nodes = tuple(claim.node_name for claim in new if claim.node_name in named)
     pool = next((claim.pool for claim in reversed(new) if claim.name not in own), "")
     return replace(stored, nodes=nodes, pool=pool), new

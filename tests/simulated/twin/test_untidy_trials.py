@@ -111,6 +111,12 @@ def test_a_bad_image_pages_in_time(arrivals: tuple[Arrival, ...]) -> None:
     assert our_pages(run_of(*arrivals, *BAD_PEAK, lasts=35 * MINUTE))
 
 
+def test_a_bad_image_pages_if_the_only_old_node_is_lost() -> None:
+    lose_node = with_app("web", PEAK, lambda app: app.api.delete("Node", node_of(app.pods()[0])))
+    apps = (WEB, deployment("api", 1, SMALL))
+    assert our_pages(run_of(*apps, bad_image(PEAK - HOUR), lose_node, lasts=35 * MINUTE))
+
+
 @pytest.mark.slow
 def test_the_outage_of_other_tenants_delays_the_page_by_an_hour_at_most() -> None:
     others = [deployment(name, 1, "100m") for name in "ab"]

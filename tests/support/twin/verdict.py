@@ -468,7 +468,7 @@ def _deaths_on_bad_nodes(run: Timeline) -> Iterator[Period]:
         spoiled = None if node is None else node.first(is_bad)
         if node is None or spoiled is None or namespace_of(pod) not in healthy:
             continue
-        if not is_service(pod) or not breaks(node[-1].obj, pod):
+        if not is_service(pod) or not breaks(node[-1].obj, pod) or _is_past_trial(run, spoiled):
             continue
         since = None
         for change in (each for each in life if node_of(each.obj)):
@@ -480,6 +480,17 @@ def _deaths_on_bad_nodes(run: Timeline) -> Iterator[Period]:
                 since = None
         if since is not None:
             yield Period(since, run.cluster.end)
+
+
+def _is_past_trial(run: Timeline, spoiled: StoreEvent) -> bool:
+    """Return whether the Node got its fault when all nodes had the image, and one had for over a day.
+
+    See docs/reference/safety.md#limits-of-a-rollout.
+    """
+    claims = [e for e in run.before("NodeClaim", spoiled.at) if pool_of(e) == pool_of(spoiled.obj)]
+    if any(is_true(each, "Drifted") for each in claims):
+        return False
+    return any(spoiled.at - time_of(each) > DAY for each in claims)
 
 
 def launch_loops(run: Timeline) -> Iterator[str]:
