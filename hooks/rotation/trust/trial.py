@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from itertools import chain
 from typing import Final
 
 from hooks.rotation.checks.may_move.failing_pods import (
@@ -20,6 +21,7 @@ from hooks.rotation.checks.may_move.failing_pods import (
 )
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
+from hooks.rotation.health.dead_pods import is_dead
 from hooks.rotation.health.drift import EARLY_DRIFT, drifted_early
 from hooks.rotation.health.node_soak import first_service
 from hooks.rotation.health.recovery import quote_pod
@@ -33,6 +35,7 @@ from hooks.rotation.health.trial import (
     with_successors,
 )
 from hooks.rotation.health.verdict import has_worked, time_needed_to_start, time_to_fail
+from hooks.rotation.health.versions import version_hash
 from hooks.rotation.health.wider_failures import read_control_group
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, POLL_DELAY, Decision, Step, Upkeep
@@ -134,7 +137,7 @@ def _survey(view: View, hearing: Hearing, stored: Trial | None, turn: int) -> Tr
         stored = replace(
             stored,
             nodes=tuple(node for node in hearing.others if node in listed),
-            versions=_with_versions_on_old_nodes(view, stored.versions, turn),
+            versions=_versions_on_old_nodes(view, stored, turn),
             loaded=stored.loaded or first_service(pods),
         )
         trial = replace(trial, loaded=stored.loaded)
@@ -153,18 +156,22 @@ def _survey(view: View, hearing: Hearing, stored: Trial | None, turn: int) -> Tr
     return TrialReview(stored, upkeep=Upkeep(events=events, resync_after=delay))
 
 
-def _with_versions_on_old_nodes(view: View, known: str, turn: int) -> str:
-    """Return the known versions, followed by those that this turn's old nodes add."""
+def _versions_on_old_nodes(view: View, trial: Trial, turn: int) -> str:
+    """Return the trial's versions without those that have died on this turn's old nodes, and with theirs."""
     # Healing reads the same nodes in this sync.
     claims = share_of(claims_to_heal(view.pool, view.obs.claims), MAX_SURVEYED, turn)
-    pods = (pod for claim in claims for pod in view.survey_reader.pods_on(claim.node_name))
+    on_nodes = (view.survey_reader.pods_on(claim.node_name) for claim in claims)
+    pods = reschedulable_pods(chain.from_iterable(on_nodes))
+    # Any other Drifted node may have had a bad image.
+    good = {claim.node_name for claim in claims if claim.revision.is_like(trial.old)}
+    dead = (pod for pod in pods if pod.node_name in good and is_dead(pod, view.now, view.terms))
     # The trial does not remember who needs longer to start.
     timeout = view.terms.timeout
-    plain = (pod for pod in reschedulable_pods(pods) if 2 * time_needed_to_start(pod) <= timeout)
-    versions = dict.fromkeys(
-        (*known.split(","), *sorted(steady_versions(plain, view.now, timeout)))
-    )
-    return ",".join(list(filter(None, versions))[-_MAX_VERSIONS:])
+    plain = (pod for pod in pods if 2 * time_needed_to_start(pod) <= timeout)
+    steady = steady_versions(plain, view.now, timeout)
+    forgotten = {"", *map(version_hash, dead)} - steady
+    versions = dict.fromkeys((*trial.versions.split(","), *sorted(steady)))
+    return ",".join([each for each in versions if each not in forgotten][-_MAX_VERSIONS:])
 
 
 # --- The nodes on trial. ---

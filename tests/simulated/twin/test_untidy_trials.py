@@ -10,7 +10,7 @@ from noderotation.simulator.cluster.controllers.images import MISSING_IMAGES
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
 from noderotation.simulator.cluster.controllers.podstatus import oom_killed, unready
 from noderotation.simulator.cluster.objects import labels_of
-from tests.support.twin import catalogue, moving_incidents, ordinary
+from tests.support.twin import catalogue, moving, moving_incidents, ordinary
 from tests.support.twin.apps import SMALL, App, annotated, image_of
 from tests.support.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
 from tests.support.twin.moving_incidents import Symptom
@@ -192,6 +192,15 @@ def test_a_replica_that_is_added_during_an_outage_of_the_database_causes_no_page
     )
     run = run_of(OLD, *on_a_new_node, outage, scale(3, PEAK + 5 * MINUTE), lasts=HOUR)
     assert our_pages(run) == []
+
+
+def test_apps_that_have_died_on_an_old_node_are_no_witnesses_on_the_next_one() -> None:
+    sick = [named(name, moving.orphaned, after=PEAK - 14 * HOUR) for name in "ab"]
+    lose_node = with_app(
+        "a", PEAK + 2 * HOUR, lambda app: app.api.delete("Node", node_of(app.pods()[0]))
+    )
+    run = run_of(WEB, *sick, image(16 * HOUR, "good"), lose_node, lasts=3 * HOUR)
+    assert run.messages("RotationHalted") == []
 
 
 @pytest.mark.slow

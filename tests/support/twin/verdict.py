@@ -235,12 +235,26 @@ def _halts_of_pool_without_cause(run: Timeline, pool: str) -> Iterator[str]:
 
     for at in sorted({change.at for change in run.pool(pool)}):
         begins = not run.is_halted(at, pool) and run.is_halted(at + timedelta.resolution, pool)
-        if begins and not has_bad_node(at) and not _is_only_witness_down(run, pool, at):
+        if not begins or has_bad_node(at):
+            continue
+        if not _is_only_witness_down(run, pool, at) and not _has_no_comparison(run, pool, at):
             yield f"NodePool {pool} was halted on {at:%a %d %b %H:%M}, although its nodes were good"
     for start, end in (each for each in run.cluster.windows if each.end < run.cluster.end):
         if all(run.is_halted(at, pool) and not has_cause(at) for at in (start, end)):
             yield f"NodePool {pool} was still halted on {start:%a %d %b}, although nothing was broken"
             return
+
+
+def _has_no_comparison(run: Timeline, pool: str, at: datetime) -> bool:
+    """Return whether two healthy workloads have gone down together, and no old node is left to compare with.
+
+    See docs/reference/safety.md#limits-of-a-rollout.
+    """
+    claims = (each for each in run.before("NodeClaim", at) if pool_of(each) == pool)
+    if any(is_true(each, "Drifted") for each in claims):
+        return False
+    crashed = (each for each in explained_outages(run) if each.cause is Cause.CRASH)
+    return sum(each.period.start <= at <= each.period.end for each in crashed) > 1
 
 
 def _is_only_witness_down(run: Timeline, pool: str, at: datetime) -> bool:
