@@ -193,7 +193,7 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, object], ...]]] = 
     ),
     "halt: ended while a workload was down": (
         "a faulty node is Drifted",
-        ((halt, "_evidence_of_recovery", lambda *_: halt.Evidence.NEW_REVISION_WORKS),),
+        ((halt, "_evidence_of_recovery", lambda *_: halt.Evidence.REVISION_CHANGED),),
     ),
     "L1: the trial outlasts its day": (
         "a workload is broken",
