@@ -21,7 +21,6 @@ from hooks.rotation.checks.may_move.failing_pods import (
 )
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
-from hooks.rotation.health.dead_pods import is_dead
 from hooks.rotation.health.drift import EARLY_DRIFT, drifted_early
 from hooks.rotation.health.node_soak import first_service
 from hooks.rotation.health.recovery import quote_pod
@@ -34,7 +33,7 @@ from hooks.rotation.health.trial import (
     steady_versions,
     with_successors,
 )
-from hooks.rotation.health.verdict import has_worked, time_needed_to_start, time_to_fail
+from hooks.rotation.health.verdict import has_worked, judge, time_needed_to_start, time_to_fail
 from hooks.rotation.health.versions import version_hash
 from hooks.rotation.health.wider_failures import read_control_group
 from hooks.rotation.model.blockers import NodeCheckResult
@@ -52,6 +51,7 @@ from hooks.rotation.model.records import (
     Workload,
 )
 from hooks.rotation.model.trial import Halt, Trial
+from hooks.rotation.model.verdicts import Sign
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import event_about, event_name, with_period
 from hooks.rotation.reports.present.workloads import moves_in_progress
@@ -157,19 +157,22 @@ def _survey(view: View, hearing: Hearing, stored: Trial | None, turn: int) -> Tr
 
 
 def _versions_on_old_nodes(view: View, trial: Trial, turn: int) -> str:
-    """Return the trial's versions without those that have died on this turn's old nodes, and with theirs."""
+    """Return the trial's versions without those that fail on this turn's old nodes, and with theirs."""
     # Healing reads the same nodes in this sync.
     claims = share_of(claims_to_heal(view.pool, view.obs.claims), MAX_SURVEYED, turn)
     on_nodes = (view.survey_reader.pods_on(claim.node_name) for claim in claims)
     pods = reschedulable_pods(chain.from_iterable(on_nodes))
     # Any other Drifted node may have had a bad image.
     good = {claim.node_name for claim in claims if claim.revision.is_like(trial.old)}
-    dead = (pod for pod in pods if pod.node_name in good and is_dead(pod, view.now, view.terms))
+    unready = (pod for pod in pods if pod.node_name in good and not pod.ready)
+    # Karpenter may consolidate a failing Pod away long before it is dead. A lost one is its node's doing.
+    verdicts = (judge(pod, view.now, view.terms) for pod in unready)
+    failing = (each.pod for each in verdicts if each.is_failing and each.sign is not Sign.LOST)
     # The trial does not remember who needs longer to start.
     timeout = view.terms.timeout
     plain = (pod for pod in pods if 2 * time_needed_to_start(pod) <= timeout)
     steady = steady_versions(plain, view.now, timeout)
-    forgotten = {"", *map(version_hash, dead)} - steady
+    forgotten = {"", *map(version_hash, failing)} - steady
     versions = dict.fromkeys((*trial.versions.split(","), *sorted(steady)))
     return ",".join([each for each in versions if each not in forgotten][-_MAX_VERSIONS:])
 

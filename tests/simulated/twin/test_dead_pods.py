@@ -214,7 +214,7 @@ def test_a_few_dead_pods_of_a_very_large_app_are_replaced_once() -> None:
         image(pinned),
     )
     cluster = minimal(*arrivals, until=pinned + 30 * MINUTE)
-    run = play(replace(cluster, consolidation="WhenEmpty", sizes=(16,)))
+    run = play(replace(cluster, consolidation="WhenEmpty", sizes=(16,)), exact=True)
     assert len(unready_pods(run, pinned)) == 6
     assert unready_pods(run, pinned + 30 * MINUTE) == []
     assert len(run.messages("DeadPodEvicted")) == 6

@@ -184,7 +184,9 @@ def test_a_halt_over_one_refused_peak_ends_and_the_image_is_rolled_out() -> None
     assert nodes_with(run, "first", 7 * DAY) == 0
 
 
-def test_an_app_whose_old_pods_recover_first_causes_no_page() -> None:
+@pytest.mark.slow_except("consolidated")
+@pytest.mark.parametrize("sizes", [(4,), (2, 4, 8, 16)], ids=["recover first", "consolidated"])
+def test_an_app_whose_old_pods_fail_too_causes_no_page(sizes: tuple[int, ...]) -> None:
     def lose_the_database(app: App) -> None:
         web = app.other("web")
         old = web.pods()
@@ -207,7 +209,8 @@ def test_an_app_whose_old_pods_recover_first_causes_no_page() -> None:
         Arrival("outage", lose_the_database, outage),
         scale("web", 8, outage + 2 * MINUTE),
     )
-    run = play(minimal(*arrivals, until=outage + HOUR), exact=True)
+    # A large new node has room for the old Pods, so Karpenter removes them while they are unready.
+    run = play(replace(minimal(*arrivals, until=outage + HOUR), sizes=sizes), exact=True)
     assert our_pages(run) == []
 
 
