@@ -41,10 +41,9 @@ def halted(deadline: str = "2026-12-02T03:00:00Z", present: str = "") -> Fired:
 DRIFT_LOOP = Fired(
     "NodeRotationDriftLoop",
     "Karpenter marks new nodes of NodePool api as Drifted right after launch.",
-    "A node of NodePool api became Drifted within 10 minutes of its creation, and so did the node that"
-    " replaced it. To avoid an endless loop, noderotation has stopped rotating drifted nodes in this"
-    " NodePool."
-    " To find the cause, read the Drifted condition of"
+    "A node of NodePool api became Drifted within 10 minutes of its creation, and so did the successor"
+    " of the next rotation. To avoid an endless loop, noderotation has stopped rotating drifted nodes in"
+    " this NodePool for up to a week. To find the cause, read the Drifted condition of"
     " the newest NodeClaim. After you fix the cause, run `noderotation resume api`.",
 )
 LAST_CHANCE = Fired(
