@@ -34,8 +34,9 @@ def a_bad_image_halts_the_pool(stage: Stage) -> None:
         driver.ask()
         first = driver.anchor()
         halted = driver.reported("RotationHalted", driver.pool).object
-        # If the drain lasts longer than recoveryTimeout, the halt comes before the rotation ends.
-        driver.cleared(after=driver.gone(first).revision)
+        # The trial can fail before the rotation, or its verification, has ended.
+        driver.gone(first)
+        stage.wait_until("the successor is released", driver.is_idle)
         driver.stays("nothing else starts", driver.unanchored)
 
     (broken,) = (pod for pod in world.pods() if not is_ready(pod))
