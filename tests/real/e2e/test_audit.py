@@ -13,7 +13,14 @@ from tests.support.real.e2e.audit import (
     granted,
     idle,
 )
-from tests.support.repository.manifest_files import ALL, EVICTION, HOOKS, SYSTEM
+from tests.support.repository.manifest_files import (
+    ALL,
+    DETACH_PODS,
+    EVICTION,
+    HOOKS,
+    MANAGE_BUDGETS,
+    SYSTEM,
+)
 
 RIGHTS = granted(ALL, HOOKS)
 
@@ -80,5 +87,5 @@ def test_a_right_that_nobody_needs_is_found() -> None:
 
 
 def test_what_stays_unused_is_granted_and_has_its_reason() -> None:
-    assert set(UNUSED) <= RIGHTS
+    assert set(UNUSED) <= granted([*ALL, *DETACH_PODS, *MANAGE_BUDGETS], HOOKS)
     assert all(UNUSED.values())

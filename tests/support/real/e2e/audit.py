@@ -59,6 +59,9 @@ UNUSED: Mapping[Right, str] = {
     Right(
         "get", "karpenter.k8s.aws", "ec2nodeclasses"
     ): "only tests/real/aws has such node classes",
+    Right("patch", "", "pods"): "only test_detach.py and test_weak_image.py detach Pods",
+    Right("list", "", "resourcequotas"): "only a detach reads the quotas",
+    Right("patch", "karpenter.sh", "nodepools"): "the scenarios' NodePools list their own budgets",
 }
 """The rights that no scenario uses, each with the reason why it is granted all the same."""
 
