@@ -24,7 +24,12 @@ from hooks.rotation.checks.may_move.detach import can_detach
 from hooks.rotation.context import View
 from hooks.rotation.disruption.managed import heals_by_drift
 from hooks.rotation.healing.obstacles import obstacle_to_removal, refusal_of_dry_run
-from hooks.rotation.health.controllers import first_unready_predecessor, version_of, workload_of
+from hooks.rotation.health.controllers import (
+    first_unready_predecessor,
+    read_health,
+    version_of,
+    workload_of,
+)
 from hooks.rotation.health.dead_pods import (
     is_dead,
     may_be_a_standby,
@@ -352,9 +357,10 @@ class Examiner:
                 return True
             if any(pod.is_newer(eviction.at) for pod in pods):
                 return True
-            # A Pod that was detached on another node belongs to an earlier attempt.
+            # A detached Pod belongs to an earlier attempt if it is on another node, or has its replacement.
             if dead.pod.node_name in (pod.node_name for pod in pods if pod.detached):
-                return True
+                attached = sum(not pod.detached for pod in pods)
+                return attached < read_health(self._reader, dead.workload).size
             # A StatefulSet creates the replacement only when the evicted Pod has stopped.
             leaving = (pod for pod in self._reader.pods_on(dead.claim.node_name) if pod.deleting)
             if dead.workload in map(workload_of, leaving):

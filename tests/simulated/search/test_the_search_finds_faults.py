@@ -493,7 +493,7 @@ HEALING_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...
     "healing: evicted while a Drifted node was open": (
         _BY_DAY,
         0,
-        ((review, "_may_evict_now", _yes), (closing, "_for_repair", _no_hazards)),
+        ((review, "_may_evict_now", _yes), (closing, "_for_healing", _no_hazards)),
     ),
     "L1: left at rest: Node node-other": (_BY_DAY, 0, ((evictions, "is_evicting", _yes),)),
     "healing: deleted a Ready Pod": (

@@ -493,7 +493,8 @@ def test_nodes_that_are_drifted_from_their_launch_cause_no_series_of_evictions()
     sick = Arrival("dev", partial(moving.orphaned, after=6 * HOUR))
     arrivals = (*DATABASES[:1], sick, Arrival("loop", drift_every_node, GOOD_IMAGE))
     run = play(minimal(*arrivals, until=GOOD_IMAGE + 8 * HOUR))
-    assert 1 <= len(evicted_apps(run)) <= 2
+    _, *replacements = (life for life in run.lives("Pod") if namespace_of(life[0].obj) == "dev")
+    assert 1 <= len(replacements) <= 2
 
 
 # --- What the twin measures and checks. ---

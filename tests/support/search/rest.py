@@ -120,8 +120,8 @@ class Rest:
 
 
 def _after_the_trial(state: State, pool: Thing) -> State:
-    """Return the state without its trial, which reads the new nodes for a day."""
-    if pool.note(names.TRIAL) is None or state.policy is None:
+    """Return the state without its trial, which reads the new nodes for a day from the first one on."""
+    if pool.note(names.TRIAL) is None or state.policy is None or not state.claims:
         return state
     later = whole_pass(state._replace(seconds=state.seconds + DAY + 1)).pool
     assert later is not None

@@ -18,6 +18,7 @@ from tests.support.journeys.way_back import (
 from tests.support.objects.workloads import app_of, is_ready
 from tests.support.search.apps import node_of, with_failed_pull
 from tests.support.search.clock import now_of
+from tests.support.search.detaching import is_detached
 from tests.support.search.move_judge import OLD, changes_image, record_of
 from tests.support.search.promises import expect
 from tests.support.search.safety_judge import SOAK
@@ -59,6 +60,9 @@ def _is_settled(state: State, pod: Thing) -> bool:
     record = record_of(find(state.claims, OLD))
     now = now_of(state)
     if "returned" in record:
+        # The return has detached the Pod, and its replacement stands for it.
+        replacements = (e for e in state.apps if e.name.startswith(f"{pod.name}-extra-"))
+        pod = next(replacements, pod) if is_detached(pod) else pod
         return _has_finished_return(pod, record["returned"], now)
     is_canary = changes_image(state) and node_of(pod) == record.get("successor")
     return is_healthy_or_back(pod.obj, now, SOAK if is_canary else timedelta(0))

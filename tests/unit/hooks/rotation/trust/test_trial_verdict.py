@@ -14,6 +14,7 @@ from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Revision
 from hooks.rotation.model.trial import Failure, Halt, Trial
 from hooks.rotation.trust.trial import TrialReview, review_trial
 from hooks.rotation.trust.verify.review import Review
@@ -259,5 +260,17 @@ def test_only_the_first_node_halts_by_turning_not_ready_and_only_in_its_first_ho
     claims = (OLD, *(replace(each, created=NOW - age) for each in LAUNCHED))
     nodes = [Node(name, owner_claim=name, ready=name != failed) for name in "ab"]
     pool = replace(POOL, trial=Trial(NOW - 2 * HOUR, GOOD, BAD, ("a", "b")))
-    found = halt((), claims=claims, nodes=nodes, pool=pool)
+    found = halt([healthy("db-0", failed)], claims=claims, nodes=nodes, pool=pool)
     assert (found is not None and found.failure is Failure.NOT_READY) is halts
+
+
+@pytest.mark.parametrize(
+    ("pods", "revision"), [((), BAD), ((healthy("db-0", "a"),), GOOD)], ids=["empty", "unchanged"]
+)
+def test_a_first_node_that_turns_not_ready_needs_pods_and_a_changed_revision_to_halt(
+    pods: Sequence[Pod], revision: Revision
+) -> None:
+    claims = (OLD, claim("a", LAUNCH, revision=revision))
+    nodes = [Node("a", owner_claim="a", ready=False)]
+    pool = replace(POOL, trial=Trial(NOW - 2 * HOUR, GOOD, revision, ("a",)))
+    assert halt(pods, claims=claims, nodes=nodes, pool=pool) is None
