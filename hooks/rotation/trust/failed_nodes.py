@@ -19,7 +19,6 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.records import Revision, VerificationRecord
 from hooks.rotation.model.trial import Failure, Halt, Trial
 from hooks.rotation.reports.present.workloads import moves_in_progress
-from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.trust.verify.review import Review
 
 _SHARE_OF_TIMEOUT: Final = 0.9
@@ -61,18 +60,11 @@ def failure_of_nodes(
             return Halt(
                 1, now, _trial_of(record), Failure.NOT_READY, record.workloads, record.claim
             )
-    return _failed_first_node(view, trial) if trial and is_due and not moving else None
-
-
-def _failed_first_node(view: View, trial: Trial) -> Halt | None:
-    """Return a halt if the first node of a changed revision has turned NotReady under its Pods."""
-    if not trial.changes_revision or not has_first_node_failed(view.reader, trial, view.now):
+    if trial is None or moving or not is_due:
         return None
-    now = view.now.replace(microsecond=0)
-    # An empty successor only fails its rotation. That deletes it, and no node would be left to end a halt.
-    first = trial.nodes[0]
-    if _is_not_ready(view, first, trial) and reschedulable_pods(view.reader.pods_on(first)):
-        return Halt(1, now, replace(trial, nodes=(first,), versions=""), Failure.NOT_READY)
+    has_failed = has_first_node_failed(view.reader, trial, view.now)
+    if has_failed and _is_not_ready(view, trial.nodes[0], trial):
+        return Halt(1, now, replace(trial, nodes=trial.nodes[:1], versions=""), Failure.NOT_READY)
     return None
 
 
