@@ -16,9 +16,8 @@ from tests.support.journeys.way_back import (
     time_between,
 )
 from tests.support.objects.workloads import app_of, is_ready
-from tests.support.search.apps import node_of, with_failed_pull
+from tests.support.search.apps import is_detached, node_of, with_failed_pull
 from tests.support.search.clock import now_of
-from tests.support.search.detaching import is_detached
 from tests.support.search.move_judge import OLD, changes_image, record_of
 from tests.support.search.promises import expect
 from tests.support.search.safety_judge import SOAK

@@ -28,6 +28,7 @@ from hooks.rotation.model.trial import Trial
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.schedule import is_overdue
 from tests.support.objects.lanes import with_lane
+from tests.support.rotation.health_objects import pod
 from tests.support.rotation.live_reads import (
     HOST,
     NEW,
@@ -199,7 +200,8 @@ def test_a_delete_is_refused_if_a_verified_canary_has_failed_since(
     canaries: tuple[Node, ...], why: Reason | None
 ) -> None:
     pool = replace(POOL, trial=Trial(STARTED, nodes=(CANARY.name,)))
-    live = replace(READY, the_pool=pool, nodes=(*READY.nodes, *canaries))
+    on_nodes = READY.on_nodes | {CANARY.name: (pod("db-0"),)}
+    live = replace(READY, the_pool=pool, nodes=(*READY.nodes, *canaries), on_nodes=on_nodes)
     assert delete_guard(live, DELETE)[0] is why
 
 
