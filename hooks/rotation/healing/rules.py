@@ -358,9 +358,10 @@ class Examiner:
             if any(pod.is_newer(eviction.at) for pod in pods):
                 return True
             # A detached Pod belongs to an earlier attempt if it is on another node, or has its replacement.
-            if dead.pod.node_name in (pod.node_name for pod in pods if pod.detached):
-                attached = sum(not pod.detached for pod in pods)
-                return attached < read_health(self._reader, dead.workload).size
+            is_detached = dead.pod.node_name in (pod.node_name for pod in pods if pod.detached)
+            attached = sum(not pod.detached for pod in pods)
+            if is_detached and attached < read_health(self._reader, dead.workload).size:
+                return True
             # A StatefulSet creates the replacement only when the evicted Pod has stopped.
             leaving = (pod for pod in self._reader.pods_on(dead.claim.node_name) if pod.deleting)
             if dead.workload in map(workload_of, leaving):

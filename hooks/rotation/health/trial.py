@@ -39,7 +39,7 @@ from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.trial import Trial
 from hooks.rotation.model.verdicts import Cause, Sign, Verdict
-from hooks.rotation.successor.pod_requests import is_disrupted
+from hooks.rotation.successor.pod_requests import is_disrupted, reschedulable_pods
 
 FIRST_HOUR: Final = timedelta(hours=1)
 """How long the loss of a node or a Pod is evidence. Nodes are also lost by chance, as spot nodes are."""
@@ -103,6 +103,22 @@ def with_successors(stored: Trial | None, recent: Sequence[VerificationRecord]) 
     trial = stored or Trial(first.started, first.old, first.new, outdated=first.outdated)
     nodes = (*trial.nodes, *(each.successor for each in first_and_last(rotations)))
     return replace(trial, nodes=tuple(dict.fromkeys(filter(None, nodes))))
+
+
+def has_first_node_failed(reader: Reader, trial: Trial | None, now: datetime) -> bool:
+    """Return whether the first node of a changed revision has Pods, and is NotReady in its first hour."""
+    if trial is None or not trial.nodes or not trial.changes_revision:
+        return False
+    node = reader.node(trial.nodes[0])
+    if node is None or node.ready:
+        return False
+    claim = claim_of_node(reader, node)
+    is_young = now - max(trial.since, claim.created if claim else trial.since) < FIRST_HOUR
+    # An earlier halt has used an older failure up.
+    if not is_young or not node.has_failed_after(trial.since, claim):
+        return False
+    # An empty successor only fails its rotation. That deletes it, and no node would be left to end a halt.
+    return bool(reschedulable_pods(reader.pods_on(node.name)))
 
 
 def steady_versions(pods: Iterable[Pod], now: datetime, timeout: timedelta) -> set[str]:

@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from hooks.rotation.health.controllers import belongs_to, is_restarted, read_health, read_pods
+from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped
@@ -241,6 +242,9 @@ def _read_workload(
     others = [pod for pod in pods if not pod.is_newer(move.started) or pod.node_name == old_node]
     record = with_restarted_version(record, new, move.started)
     new = without_superseded_pods(record, new, move.started)
+    # A detached Pod still serves, and must not be given up for a single Pod that is about to go itself.
+    if members.detached and len(new) == 1:
+        new = [pod for pod in new if not _goes_with_its_node(reader, pod)]
     if seconds(record.grace) > timeout:
         record = _with_time_to_stop(reader, record, old_node, now)
     replacements = [judge_replacement(pod, move, record, timeout, now) for pod in new]
@@ -276,6 +280,13 @@ def _read_workload(
     )
     progress = replace(progress, stuck=_stuck_pods(reader, progress, old_node, now))
     return replace(progress, record=_with_timer(progress, now))
+
+
+def _goes_with_its_node(reader: Reader, pod: Pod) -> bool:
+    if not pod.ready:
+        return False
+    node = reader.node(pod.node_name)
+    return node is None or node.is_being_removed(claim_of_node(reader, node))
 
 
 def _started_by_other_moves(

@@ -7,7 +7,6 @@ This module also checks whether the Node that runs the placeholder Pod can repla
 """
 
 from hooks import names
-from hooks.rotation.checks.may_write.guards import is_being_removed
 from hooks.rotation.checks.may_write.pre_delete import (
     created_during_attempt,
     is_successor_due,
@@ -100,7 +99,7 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
     return (
         host.rebooting
         or belongs_to_other_rotation(rotation.reader, rotation.pool, rotation.lane, host)
-        or is_being_removed(host, rotation.view.claim_of(host))
+        or host.is_being_removed(rotation.view.claim_of(host))
     )
 
 

@@ -9,9 +9,9 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.checks.may_write.guards import has_first_node_failed, is_being_removed
 from hooks.rotation.context import View
 from hooks.rotation.health.recovery import moved_pods
+from hooks.rotation.health.trial import has_first_node_failed
 from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim
@@ -78,19 +78,14 @@ def _trial_of(record: VerificationRecord) -> Trial:
 def _is_not_ready(view: View, name: str, trial: Trial | None) -> bool:
     """Return whether the Node has turned NotReady, although it is not being removed."""
     node = view.reader.node(name) if name else None
-    if node is None or node.ready:
+    if node is None:
         return False
     claim = view.claim_of(node)
-    if is_being_removed(node, claim):
-        return False
-    if not isinstance(node.ready_since, datetime):
-        return True
     # Without an interruption queue, Karpenter learns of a reclaimed spot instance only minutes later.
     is_spot = claim is not None and claim.capacity_type == "spot"
-    if is_spot and view.now - node.ready_since < _NOTICING_A_RECLAIM:
+    if is_spot and node.has_failed_after(view.now - _NOTICING_A_RECLAIM, claim):
         return False
-    # An earlier halt has used an older failure up.
-    return trial is None or node.ready_since > trial.since
+    return node.has_failed_after(ALWAYS if trial is None else trial.since, claim)
 
 
 def _unjoined_nodes(view: View, policy: Policy, trial: Trial | None) -> Halt | None:

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from hooks.rotation.context import View
+from hooks.rotation.health.trial import has_first_node_failed
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.healing import Eviction
 from hooks.rotation.model.moves import MoveState, MovingWorkload
@@ -274,3 +275,16 @@ def test_a_first_node_that_turns_not_ready_needs_pods_and_a_changed_revision_to_
     nodes = [Node("a", owner_claim="a", ready=False)]
     pool = replace(POOL, trial=Trial(NOW - 2 * HOUR, GOOD, revision, ("a",)))
     assert halt(pods, claims=claims, nodes=nodes, pool=pool) is None
+
+
+@pytest.mark.parametrize(("after", "counts"), [(MINUTE, True), (-MINUTE, False)])
+def test_the_halt_and_the_guard_of_the_delete_agree_on_a_failure_from_before_the_trial(
+    after: timedelta, counts: bool
+) -> None:
+    trial = Trial(NOW - 10 * MINUTE, GOOD, BAD, ("a",))
+    node = Node("a", owner_claim="a", ready=False, ready_since=trial.since + after)
+    pods = [healthy("db-0", "a")]
+    claims = (OLD, claim("a", NOW - 20 * MINUTE, revision=BAD))
+    world: dict[str, Any] = {"claims": claims, "nodes": [node], "pool": replace(POOL, trial=trial)}
+    assert (halt(pods, **world) is not None) is counts
+    assert has_first_node_failed(view_of(pods, **world).reader, trial, NOW) is counts
