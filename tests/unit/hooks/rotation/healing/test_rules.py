@@ -414,3 +414,11 @@ def test_a_node_that_is_not_drifted_is_not_outdated_whatever_its_hash() -> None:
     obs = observed(NOW, replace(POOL, template_hash="new"))
     assert is_outdated(obs, NEW)
     assert not is_outdated(obs, replace(NEW, drifted=False))
+
+
+def test_an_earlier_detach_that_has_its_replacement_does_not_hide_a_pod_that_is_stopping() -> None:
+    pool = evicted(Eviction("new", API, NOW - MINUTE))
+    earlier = replace(HUNG, name="api-1-y", detached=True)
+    others = (earlier, replace(HUNG, name="api-1-z"))
+    assert removal(HUNG, *others, pool=pool) is not None
+    assert removal(HUNG, *others, replace(HUNG, name="api-1-w", deleting=True), pool=pool) is None
