@@ -12,7 +12,7 @@ from typing import Final
 from hooks import names
 from hooks.history.model import Attempt, Outcome, Successor
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import ALWAYS, NEVER, known
 from hooks.rotation.model.lane import Lane, Mode, lane_key
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
@@ -68,13 +68,13 @@ def current_attempt(
     ``claims`` are the NodePool's NodeClaims by UID.
     """
     started = claim.started_at if lane.mode is Mode.SURGE else lane.draining_at
-    if not isinstance(started, datetime):
+    if not known(started):
         return None
     number = None
     if isinstance(claim.retry_count, int):
         # An aborted attempt without a successor is counted on the NodeClaim before it leaves the NodePool.
-        failed = claim.failed_at if lane.mode is not Mode.SURGE else None
-        counted = isinstance(failed, datetime) and failed >= started
+        failed = claim.failed_at if lane.mode is not Mode.SURGE else ALWAYS
+        counted = failed >= started
         number = max(claim.retry_count + (not counted), 1)
     attempt = replace(
         attempt_of_lane(lane, started, policy),
@@ -114,7 +114,7 @@ def attempt_of_lane(lane: Lane, started: datetime, policy: Policy | None) -> Att
         reason="Drift" if lane.for_drift == lane.anchor else "",
         in_window=None if policy is None else open_occurrence(policy.windows, chosen) is not None,
         last_chance=lane.last_chance == lane.anchor,
-        successor_ready_at=decided if is_ready and isinstance(decided, datetime) else None,
+        successor_ready_at=known(decided) if is_ready else None,
     )
 
 
@@ -206,7 +206,7 @@ def after_decision(attempt: Attempt, decision: Decision, now: datetime) -> Attem
 
 def is_running(attempt: Attempt, claim: Claim, pool: Pool | None, *, is_last: bool) -> bool:
     """Return whether the attempt is still in progress, or will end together with its node."""
-    if isinstance(claim.started_at, datetime):
+    if claim.started_at < NEVER:
         return claim.started_at == attempt.started_at
     if claim.deleting and is_last and claim.state in {ClaimState.DRAINING, ClaimState.EXPIRED}:
         return True

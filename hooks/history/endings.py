@@ -5,7 +5,7 @@ controllers leaves behind.
 """
 
 from collections.abc import Iterable
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import Final
 
 from hooks import names
@@ -45,12 +45,12 @@ def cause_of(claim: Claim) -> Cause:
     since, expiry = claim.deleting_since, deadline(claim)
     if since is not None and claim.state is ClaimState.DRAINING:
         return Outcome.ROTATED, ""
-    if since is not None and expiry is not None and since >= expiry.replace(microsecond=0):
+    if since is not None and since >= expiry.replace(microsecond=0):
         return Outcome.EXPIRED, ""
     # Karpenter's forceful node repair sets the termination time to the present before it deletes the
     # NodeClaim, and before Karpenter 1.15 leaves no other trace. Otherwise that time is a
     # terminationGracePeriod later.
-    forced = since and isinstance(claim.terminates_at, datetime) and claim.terminates_at <= since
+    forced = since and claim.terminates_at <= since
     if forced and claim.termination_grace_period != timedelta(0):
         return _UNHEALTHY
     # Karpenter sets the condition before it launches a replacement, and removes it if it changes its mind.

@@ -13,7 +13,7 @@ from hooks import names
 from hooks.history.attempts import MAX_MESSAGE
 from hooks.history.model import DEAD_PODS_EVICTED, HALTED, ON_HOLD, VERIFICATION_FAILED, Incident
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
@@ -34,7 +34,7 @@ def incidents_in(
     if pool.hold is not None:
         yield Incident(ON_HOLD, pool.hold.since, "", pool.hold.cause[:MAX_MESSAGE])
     writes = [write for each in decisions for write in each.writes]
-    if pool.last_eviction is not None and any(isinstance(w, EvictDeadPod) for w in writes):
+    if pool.last_eviction > ALWAYS and any(isinstance(w, EvictDeadPod) for w in writes):
         yield _evicted(pool, pool.last_eviction)
     for claim in {each.claim for each in pool.unrecovered.broken}:
         broken = [each for each in pool.unrecovered.broken if each.claim == claim]

@@ -12,7 +12,7 @@ from itertools import zip_longest
 from hooks.history import attempts
 from hooks.history.endings import Cause, cause_of
 from hooks.history.model import Attempt, Outcome, TrackedNode
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import ALWAYS, NEVER, known
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -22,7 +22,7 @@ from hooks.rotation.policy.schedule import deadline
 def entry_of(claim: Claim) -> TrackedNode:
     """Return what the NodeClaim itself says about its node."""
     cause, reason = cause_of(claim)
-    expiry = deadline(claim)
+    expiry = known(deadline(claim))
     return TrackedNode(
         claim.name,
         claim.node_name,
@@ -90,7 +90,7 @@ def ended_attempts(node: TrackedNode, claim: Claim, pool: Pool | None) -> list[A
 
 def with_returns(node: TrackedNode, returns: Sequence[Return], claim: Claim | None) -> TrackedNode:
     """Add each return to the attempt during which it happened, unless that attempt already has one."""
-    latest = claim.started_at if claim and isinstance(claim.started_at, datetime) else NEVER
+    latest = claim.started_at if claim else NEVER
     known = (
         attempt
         if attempt.returned_at
@@ -110,7 +110,7 @@ def conclude_attempts(
     for attempt, following in zip_longest(node.attempts, node.attempts[1:]):
         failed = _has_failed(attempt, following, count)
         is_latest = failed and count == attempt.number
-        at = claim.failed_at if is_latest and isinstance(claim.failed_at, datetime) else now
+        at = claim.failed_at if is_latest and claim.failed_at > ALWAYS else now
         result.append(
             attempts.concluded(attempt, failed=failed, at=at) if attempt in over else attempt
         )

@@ -8,7 +8,7 @@ from typing import Final
 
 from hooks import names
 from hooks.history.model import Incident, Outcome, RotationRecord
-from hooks.rotation.model.durations import SECOND, format_timestamp
+from hooks.rotation.model.durations import SECOND, format_timestamp, known
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
@@ -103,7 +103,7 @@ def _was_busy(pool: Pool, opened: datetime) -> bool:
 def _times_of(pool: Pool) -> Iterator[datetime]:
     """Yield the times at which the NodePool's latest rotations have ended, failed or gone back."""
     ends = (pool.last_failure_at, *(lane.last_rotation_at for lane in pool.lanes))
-    yield from (at for at in ends if isinstance(at, datetime))
+    yield from filter(None, map(known, ends))
     yield from (each.at for each in pool.returns.moves)
     if pool.halt is not None:
         yield pool.halt.at

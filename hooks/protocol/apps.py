@@ -53,7 +53,6 @@ def parse_pod(value: object) -> Pod:
     shape = from_object(EvictedPodShape, value)
     meta, status = shape["metadata"], shape.get("status") or {}
     spec = shape.get("spec") or {}
-    since = transition_time(status.get("conditions"), READY)
     started = parse_timestamp(status.get("startTime"))
     return Pod(
         namespace=meta["namespace"],
@@ -64,7 +63,7 @@ def parse_pod(value: object) -> Pod:
         ready=is_condition_true(status.get("conditions"), READY),
         terminating=bool(meta.get("deletionTimestamp")),
         node_name=spec.get("nodeName") or "",
-        ready_since=since if isinstance(since, datetime) else LONG_AGO,
+        ready_since=transition_time(status.get("conditions"), READY, LONG_AGO),
         claims=_claims(spec),
         shared_volume=placement.shared_volume(spec),
         started=started if isinstance(started, datetime) else None,

@@ -11,9 +11,8 @@ from typing import Annotated, Any, Final, NotRequired, TypedDict
 from pydantic import Field, StrictInt
 
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.model.durations import parse_timestamp
+from hooks.rotation.model.durations import parse_time, parse_timestamp
 from hooks.rotation.model.nodes import Taint
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.quantity import Resources, parse_quantity
 from hooks.rotation.model.selectors import Requirement
 
@@ -90,10 +89,12 @@ def replica_failure(conditions: Iterable[ConditionDetail] | None) -> str:
     return next(failures, "")
 
 
-def transition_time(conditions: Iterable[ConditionDetail] | None, kind: str) -> ParsedTime:
-    """Return the ``lastTransitionTime`` of the condition of type ``kind``, or None if there is none."""
+def transition_time(
+    conditions: Iterable[ConditionDetail] | None, kind: str, default: datetime
+) -> datetime:
+    """Return the ``lastTransitionTime`` of the condition of type ``kind``, or else ``default``."""
     times = (each.get("lastTransitionTime") for each in conditions or () if each["type"] == kind)
-    return parse_timestamp(next(times, None))
+    return parse_time(next(times, None), default)
 
 
 def require_timestamp(text: str, field: str) -> datetime:

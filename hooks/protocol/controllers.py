@@ -19,6 +19,7 @@ from hooks.protocol.common_fields import (
 )
 from hooks.protocol.core_shapes import ObjectMeta, ResourcesShape, SelectorShape
 from hooks.protocol.validation import from_object
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.pods import Autoscaler, Controller, Owner
 from hooks.rotation.model.quantity import Resources
 
@@ -139,7 +140,7 @@ def parse_controller(kind: str, value: object) -> Controller:
         unready=max((existing or 0) - (ready or 0), 0),
         problem=replica_failure(conditions),
         template_requests=_template_requests((spec.get("template") or {}).get("spec") or {}),
-        unavailable_since=None if available else transition_time(conditions, "Available"),
+        unavailable_since=NEVER if available else transition_time(conditions, "Available", NEVER),
         has_rolled_out=any(
             each.get("reason") == "NewReplicaSetAvailable" for each in conditions or ()
         ),

@@ -7,7 +7,7 @@ validated.
 
 import re
 from collections.abc import Iterable, Mapping
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 from hooks import names
@@ -44,9 +44,8 @@ from hooks.protocol.core_shapes import (
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.images import images_of, pull_status_of
 from hooks.protocol.validation import from_object
-from hooks.rotation.model.durations import parse_timestamp
+from hooks.rotation.model.durations import ALWAYS, NEVER, known, parse_time, parse_timestamp
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Budget, Container, Pod
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.successor.node_health import reports_fault
@@ -136,9 +135,9 @@ def parse_pdb(value: object) -> Budget:
         opens_with_more_pods=not (allows_none or sync_failed or expects_none),
         sync_failed=sync_failed,
         owner=next((f"{o['kind']} {o['name']}" for o in meta.get("ownerReferences") or ()), ""),
-        created=parse_timestamp(meta.get("creationTimestamp")),
+        created=parse_time(meta.get("creationTimestamp"), NEVER),
         written=_last_written(meta),
-        changed=transition_time(status.get("conditions"), "DisruptionAllowed"),
+        changed=transition_time(status.get("conditions"), "DisruptionAllowed", NEVER),
     )
 
 
@@ -147,10 +146,10 @@ def _percentage(value: object) -> int:
     return int(match[1]) if match else 0
 
 
-def _last_written(meta: ObjectMeta) -> ParsedTime:
-    """Return the latest time at which the object's spec can have been changed, or None if it is unknown."""
+def _last_written(meta: ObjectMeta) -> datetime:
+    """Return the latest time at which the object's spec can have been changed, or NEVER if it is unknown."""
     if (meta.get("generation") or 1) == 1:
-        return parse_timestamp(meta.get("creationTimestamp"))
+        return parse_time(meta.get("creationTimestamp"), NEVER)
     managers = meta.get("managedFields")
     times = []
     for manager in managers if isinstance(managers, list) else ():
@@ -159,7 +158,7 @@ def _last_written(meta: ObjectMeta) -> ParsedTime:
                 times.append(time)
             case _:
                 continue
-    return parse_timestamp(max(times, default=None))
+    return parse_time(max(times, default=None), NEVER)
 
 
 def node_from(shape: NodeShape) -> Node:
@@ -200,7 +199,7 @@ def node_from(shape: NodeShape) -> Node:
         closed_for=annotations.get("closed_for"),
         closed_at=parse_timestamp(annotations.get("closed_at")),
         created=parse_timestamp(meta.get("creationTimestamp")),
-        ready_since=transition_time(status.get("conditions"), READY),
+        ready_since=known(transition_time(status.get("conditions"), READY, NEVER)),
     )
 
 
@@ -229,14 +228,14 @@ def pod_from(shape: PodShape) -> Pod:
         uid=meta.get("uid") or "",
         labels=labels,
         phase=status.get("phase") or "",
-        started=parse_timestamp(status.get("startTime")),
+        started=parse_time(status.get("startTime"), NEVER),
         deleting=bool(meta.get("deletionTimestamp")),
-        ends_by=parse_timestamp(meta.get("deletionTimestamp")),
+        ends_by=parse_time(meta.get("deletionTimestamp"), NEVER),
         node_name=spec.get("nodeName") or "",
         controller_kind=owner["kind"],
         controller_name=owner["name"],
         detached=bool(replica_set),
-        created=parse_timestamp(meta.get("creationTimestamp")),
+        created=parse_time(meta.get("creationTimestamp"), ALWAYS),
         mirror="mirror" in annotations,
         critical=spec.get("priorityClassName") in _CRITICAL_CLASSES,
         declared_daemon=annotations.get("daemon") == names.TRUE,
@@ -271,7 +270,7 @@ def pod_from(shape: PodShape) -> Pod:
         assigned_at_creation=_was_assigned_at_creation(shape),
         restarts=sum(each.get("restartCount") or 0 for each in states),
         last_crash=last_crash(states, meta.get("creationTimestamp")),
-        rollout_restart=parse_timestamp(annotations.get("rollout_restart")),
+        rollout_restart=parse_time(annotations.get("rollout_restart"), ALWAYS),
         problem=waiting_reason(states),
         idle_since=idle_since(spec, status, meta.get("creationTimestamp")),
         running_since=running_since(states),
@@ -281,7 +280,7 @@ def pod_from(shape: PodShape) -> Pod:
         grace=timedelta(
             seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)
         ),
-        ready_since=transition_time(status.get("conditions"), READY),
+        ready_since=transition_time(status.get("conditions"), READY, ALWAYS),
         images=images_of(spec, status),
         has_pull_secrets=bool(spec.get("imagePullSecrets")),
         pull_status=pull_status_of(spec, status)

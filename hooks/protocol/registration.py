@@ -7,11 +7,13 @@ the failure until a node joins, or the template or the node class changes.
 
 import hashlib
 import json
+from datetime import datetime
 from typing import Final
 
 from hooks.protocol.common_fields import CONDITION_TRUE, ConditionDetail, transition_time
 from hooks.protocol.karpenter_shapes import PoolShape, PoolStatus
 from hooks.rotation.model.disruption import Disruption, ManagedBudgets
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.parsed import ParsedTime
 
 _HEALTHY: Final = "NodeRegistrationHealthy"
@@ -26,9 +28,9 @@ def registration_problem(status: PoolStatus) -> str:
     )
 
 
-def not_registering_since(status: PoolStatus) -> ParsedTime:
-    """Return when the condition turned False, or None if it is not False."""
-    return transition_time(_conditions(status, "False"), _HEALTHY)
+def not_registering_since(status: PoolStatus) -> datetime:
+    """Return when the condition turned False, or NEVER if it is not False."""
+    return transition_time(_conditions(status, "False"), _HEALTHY, NEVER)
 
 
 def failed_setup_of(pool: PoolShape, disruption: Disruption, registered_since: ParsedTime) -> str:

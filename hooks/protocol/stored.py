@@ -3,6 +3,7 @@
 import re
 import sys
 from collections.abc import Callable, Mapping
+from datetime import datetime
 from functools import cache, partial
 from operator import eq
 from typing import Any, Final, get_args
@@ -59,6 +60,7 @@ _BY_TYPE: Final[Mapping[object, Parser]] = {
     str: str,
     str | None: lambda text: text or None,
     int | Malformed: _count,
+    datetime: parse_timestamp,
     ParsedTime: parse_timestamp,
     ParsedDuration: parse_karpenter_duration,
     Mode: lambda text: next((mode for mode in Mode if mode == text), None),
@@ -69,18 +71,26 @@ _BY_TYPE: Final[Mapping[object, Parser]] = {
 
 
 def parse_stored(kind: type, annotations: Mapping[str, object]) -> dict[str, Any]:
-    """Return the fields of ``kind`` that the annotations set. Raise ShapeError if a value is no string."""
+    """Return the fields of ``kind`` that the annotations set. Raise ShapeError if a value is no string.
+
+    The field ``invalid_values`` lists what cannot be parsed.
+    """
     fields = _fields_by_key(kind)
-    values = {}
+    values: dict[str, Any] = {}
+    invalid = []
     for key, text in annotations.items():
         if key not in fields:
             continue
         if not isinstance(text, str):
             raise ShapeError(f"metadata.annotations.{key}", "should be a valid string")
-        name, parse = fields[key]
-        if (value := parse(text)) is not None:
+        name, hint, stored, parse = fields[key]
+        value = parse(text)
+        if isinstance(value, Malformed):
+            invalid.append((key, text))
+            value = stored.if_invalid if hint is datetime else value
+        if value is not None:
             values[name] = value
-    return values
+    return values | {"invalid_values": tuple(sorted(invalid))}
 
 
 def vital_records(kind: type) -> dict[str, Any]:
@@ -94,9 +104,12 @@ def _alternatives(hint: object) -> tuple[Any, ...]:
 
 
 @cache
-def _fields_by_key(kind: type) -> dict[str, tuple[str, Parser]]:
+def _fields_by_key(kind: type) -> dict[str, tuple[str, object, Stored, Parser]]:
     fields = stored_fields(kind).items()
-    return {stored.key: (name, _parser_for(hint, stored)) for name, (hint, stored) in fields}
+    return {
+        stored.key: (name, hint, stored, _parser_for(hint, stored))
+        for name, (hint, stored) in fields
+    }
 
 
 def _parser_for(hint: object, stored: Stored) -> Parser:

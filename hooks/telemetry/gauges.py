@@ -9,9 +9,8 @@ from math import inf
 from typing import Final
 
 from hooks.rotation.model.decision import PoolGauges, Trouble
-from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.durations import ALWAYS, NEVER, format_timestamp
 from hooks.rotation.model.moves import Return
-from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.present import Present
 from hooks.rotation.model.trial import Halt
 from hooks.rotation.state.halt import name_image, name_workloads
@@ -110,10 +109,8 @@ def present_labels_of(present: Present) -> tuple[str, ...]:
     return tuple(value[:_MAX_SENTENCES_LENGTH] for value in values)
 
 
-def _unix_timestamp(stamp: ParsedTime) -> float:
-    """Return a time as a Unix timestamp, 0 if it is not set, or infinity if it could not be parsed."""
-    if isinstance(stamp, Malformed):
-        # A user can pause (freeze) a NodePool's rotations until a given time. If that time is
-        # invalid, the pause never ends, which the gauge shows as infinity.
+def _unix_timestamp(stamp: datetime | None) -> float:
+    """Return a time as a Unix timestamp, 0 if it is not set, or infinity for a pause that never ends."""
+    if stamp == NEVER:
         return inf
-    return stamp.timestamp() if isinstance(stamp, datetime) else 0.0
+    return 0.0 if stamp is None or stamp == ALWAYS else stamp.timestamp()

@@ -21,7 +21,7 @@ from hooks.cluster.errors import ClusterError, NotFound, Refused
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.durations import ALWAYS, format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.urgent import MAX_DURATION
@@ -405,7 +405,7 @@ def _cancel(cluster: AdminClient, selectors: Selectors, *, dry_run: bool) -> tup
         pool = parse_named(parse_nodepool, "NodePool", cluster.read_nodepool(claim.pool))
     if pool.urgent is not None and not dry_run:
         cluster.annotate_nodepool(pool.name, partial(_without_urgent_claim, claim.name))
-    if isinstance(pool.due_before, datetime) and claim.created < pool.due_before:
+    if claim.created < pool.due_before:
         return result | {"dueWithNodePool": True}, (
             f"NodeClaim {claim.name} will still be rotated, because a request for its whole NodePool"
             f" covers it. To cancel that request, run `noderotation rotate {pool.name} --cancel`."
@@ -425,11 +425,16 @@ def _without_urgent_claim(claim: str, current: Json) -> dict[str, str | None]:
     return {names.ROTATE_NOW: to_annotation(replace(urgent, claims=others)) if others else None}
 
 
+def _has_request(pool: Pool) -> bool:
+    is_invalid = names.DUE_BEFORE in dict(pool.invalid_values)
+    return pool.due_before > ALWAYS or is_invalid or pool.rotate_now is not None
+
+
 def _remove_requests(
     cluster: AdminClient, fleet: Fleet, marked: Sequence[Claim], *, dry_run: bool
 ) -> list[str]:
     """Remove the requests from the NodePools and the ``marked`` NodeClaims. Return the affected NodePools."""
-    annotated = {pool.name for pool in fleet.pools() if pool.due_before or pool.rotate_now}
+    annotated = {pool.name for pool in fleet.pools() if _has_request(pool)}
 
     def cancel_pool(name: str) -> None:
         if name in annotated:

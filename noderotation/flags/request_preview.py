@@ -4,6 +4,7 @@ from datetime import datetime
 
 import click
 
+from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.policy.zones import load_zone
 from noderotation.console import has_caveat
@@ -58,7 +59,7 @@ def preview(
             # Nothing is marked, because the question is what happens without a further request.
             request = Request((*drifted, *(claim for claim in request.claims if not claim.drifted)))
             selectors = Selectors(pool, drifted=True)
-    if not request.claims and not any(isinstance(pool.due_before, datetime) for pool in pools):
+    if not request.claims and not any(pool.due_before > ALWAYS for pool in pools):
         raise click.UsageError(
             "No node has a rotation request or is Drifted. To check the deadline for the next image, add"
             " --new-image. For an image that nodes have now, add --rotate-image ID."

@@ -13,7 +13,7 @@ from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.consolidation import ALWAYS
+from hooks.rotation.policy.consolidation import ALWAYS_PAUSED
 from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.successor.requirements import labels_satisfy
 from noderotation.forecast.wording import named
@@ -29,7 +29,7 @@ def fallback_findings(
     if policy.recreate or pool.static:
         return
     disruption = pool.disruption
-    consolidates = disruption.consolidates and ALWAYS not in pauses_of(disruption.budgets)
+    consolidates = disruption.consolidates and ALWAYS_PAUSED not in pauses_of(disruption.budgets)
     selected = selected_pools(policy, pools) if policy.chooses_pools else []
     if names.CAPACITY_TYPE_LABEL in policy.required:
         # The user has asked for these NodePools, so this matters even with consolidation.

@@ -6,11 +6,11 @@ from datetime import datetime
 
 from hooks.rotation.disruption.budgets import drift_budgets_of, pauses_of
 from hooks.rotation.disruption.protection import holds_back_consolidation
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import ALWAYS, NEVER, known
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.consolidation import ALWAYS
+from hooks.rotation.policy.consolidation import ALWAYS_PAUSED
 from hooks.rotation.policy.schedule import deadline
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Assumptions
@@ -41,12 +41,15 @@ class PauseEffects:
 def open_disruptions(pool: Pool, policy: Policy | None, now: datetime) -> Iterator[str]:
     """Yield "drift" and "consolidation", unless they are blocked throughout the NodePool's freeze."""
     disruption = pool.disruption
-    end = pool.freeze if isinstance(pool.freeze, datetime) else NEVER
-    if not pool.drift_is_held and drift_budgets_of(disruption).pause_end(now) < end:
+    if not pool.drift_is_held and drift_budgets_of(disruption).pause_end(now) < pool.freeze:
         yield "drift"
     if holds_back_consolidation(pool, policy, now):
         return
-    if disruption.consolidates and not pool.static and ALWAYS not in pauses_of(disruption.budgets):
+    if (
+        disruption.consolidates
+        and not pool.static
+        and ALWAYS_PAUSED not in pauses_of(disruption.budgets)
+    ):
         yield "consolidation"
 
 
@@ -55,7 +58,7 @@ def pause_effects(
 ) -> PauseEffects:
     """Return the effects that follow from the NodePools and NodeClaims alone."""
     own = sorted(
-        (c for c in claims if c.pool in frozen), key=lambda c: (deadline(c) or now, c.name)
+        (c for c in claims if c.pool in frozen), key=lambda c: (known(deadline(c)) or now, c.name)
     )
     live = [claim for claim in own if not claim.deleting]
     waiting = [c for c in live if any(n.is_rotating(c.name, c.uid) for n in frozen[c.pool].lanes)]
@@ -73,10 +76,10 @@ def expiring_later(fleet: Fleet, frozen: Mapping[str, Pool], now: datetime) -> l
     expiries = {
         claim.name: at
         for claim in fleet.claims.values()
-        if claim.pool in frozen and (at := deadline(claim))
+        if claim.pool in frozen and (at := deadline(claim)) < NEVER
         if not _expires_frozen(claim, frozen[claim.pool])
     }
-    ends = (pool.freeze for pool in frozen.values() if isinstance(pool.freeze, datetime))
+    ends = filter(None, (known(pool.freeze) for pool in frozen.values()))
     assumed = Assumptions(span=max(ends, default=now) - now + Assumptions().span)
 
     def missed(pools: Mapping[str, Pool]) -> set[str]:
@@ -86,10 +89,10 @@ def expiring_later(fleet: Fleet, frozen: Mapping[str, Pool], now: datetime) -> l
 
     lost = missed(frozen) if expiries else set()
     if lost:
-        lost -= missed({name: replace(pool, freeze=None) for name, pool in frozen.items()})
+        lost -= missed({name: replace(pool, freeze=ALWAYS) for name, pool in frozen.items()})
     return [fleet.claims[name] for name in sorted(lost, key=lambda name: (expiries[name], name))]
 
 
 def _expires_frozen(claim: Claim, pool: Pool) -> bool:
     expiry = deadline(claim)
-    return expiry is not None and pool.is_frozen(expiry)
+    return expiry < NEVER and pool.is_frozen(expiry)

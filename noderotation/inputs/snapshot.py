@@ -16,7 +16,7 @@ from hooks.protocol import heartbeat
 from hooks.protocol.controllers import parse_autoscaler, parse_controller
 from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
 from hooks.protocol.storage import parse_volume, parse_volume_name
-from hooks.rotation.model.durations import add_clamped, parse_timestamp
+from hooks.rotation.model.durations import NEVER, add_clamped, parse_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
@@ -214,7 +214,7 @@ def _controller_of(kind: str, document: Document) -> Controller | None:
 
 def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
     """Return the NodePool as the next sync records it, if its nodes have begun to register again."""
-    if not isinstance(pool.not_registering_since, datetime):
+    if pool.not_registering_since == NEVER:
         return pool
     own = tuple(claim for claim in claims if claim.pool == pool.name)
     since = registers_again_since(pool, own)

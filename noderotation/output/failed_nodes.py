@@ -113,7 +113,7 @@ def _other_nodes(opening: str, node: FailedNode, zone: tzinfo) -> str:
     if not others:
         return ""
     text = f"{opening} {named('NodeClaim', (claim.name for claim in others), 2)}"
-    expiry = min(deadline(claim) or NEVER for claim in others)
+    expiry = min(deadline(claim) for claim in others)
     if expiry < (node.life.deadline or NEVER):
         return f"{text}, with an expiry on {local(expiry, zone)}."
     return f"{text}."

@@ -5,10 +5,10 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
+from hooks.rotation.model.durations import ALWAYS, NEVER, known
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.policy.schedule import deadline
 from noderotation.forecast.pause import PauseEffects
 from noderotation.forecast.wording import counted, local
@@ -20,14 +20,14 @@ class FreezeChange:
     """A NodePool as the command leaves it, and the end of the freeze that was in effect before."""
 
     pool: Pool
-    before: ParsedTime
+    before: datetime
     disruptions: Sequence[str]
     """The reasons other than expiry for which Karpenter can still drain nodes."""
 
 
-def describe_end(freeze: ParsedTime) -> str:
+def describe_end(freeze: datetime) -> str:
     """Return a phrase such as "until Mon 2026-11-02 08:00 UTC" for a freeze that is in effect."""
-    if isinstance(freeze, datetime):
+    if freeze < NEVER:
         return f"until {local(freeze, UTC)}"
     return "indefinitely (the annotation noderotation.io/freeze is not a valid time)"
 
@@ -36,14 +36,14 @@ def change_sentences(
     changes: Sequence[FreezeChange], until: datetime | None, *, dry_run: bool
 ) -> Iterator[str]:
     """Yield a sentence for each group of NodePools with the same outcome. Without ``until``, a pause ends."""
-    groups: dict[ParsedTime, list[str]] = defaultdict(list, {until: []} if until else {})
+    groups: dict[datetime, list[str]] = defaultdict(list, {until: []} if until else {})
     for each in changes:
         groups[each.pool.freeze if until else each.before].append(each.pool.name)
     for end, members in groups.items():
         if not members:
             continue
         pools = _pools(members)
-        if end is None:
+        if end == ALWAYS:
             yield f"There is no pause to end in {pools}."
         elif until is None:
             verb = "Would end" if dry_run else "Ended"
@@ -73,7 +73,7 @@ def effect_blocks(
             yield _describe_expiries(effects, longer, f"the longer pause of {_pools(longer)}")
         later = effects.expiring_later or ()
         rows = [
-            (claim.name, claim.pool, local(deadline(claim), UTC), f"{when} the pause")
+            (claim.name, claim.pool, local(known(deadline(claim)), UTC), f"{when} the pause")
             for when, claims in (("during", effects.expiring), ("after", later))
             for claim in claims
         ]
@@ -138,9 +138,9 @@ def pause_json(changes: Sequence[FreezeChange], effects: PauseEffects | None) ->
             {
                 "name": each.pool.name,
                 "changed": each.pool.freeze != each.before,
-                "paused": each.pool.freeze is not None,
-                "until": each.pool.freeze if isinstance(each.pool.freeze, datetime) else None,
-                "previousUntil": each.before if isinstance(each.before, datetime) else None,
+                "paused": each.pool.freeze > ALWAYS,
+                "until": known(each.pool.freeze),
+                "previousUntil": known(each.before),
             }
             for each in changes
         ],
@@ -157,7 +157,12 @@ def pause_json(changes: Sequence[FreezeChange], effects: PauseEffects | None) ->
 
 def _nodes_json(claims: Sequence[Claim] | None) -> object:
     return claims and [
-        {"nodeClaim": c.name, "node": c.node_name, "nodePool": c.pool, "expiresAt": deadline(c)}
+        {
+            "nodeClaim": c.name,
+            "node": c.node_name,
+            "nodePool": c.pool,
+            "expiresAt": known(deadline(c)),
+        }
         for c in claims
     ]
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final
 
+from hooks.rotation.model.durations import known
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 from noderotation.forecast.model.plan.plan import Plan, PoolPlan
 from noderotation.forecast.wording import local
@@ -90,7 +91,7 @@ class Timeline:
         spans = (
             [(exclusion.start, exclusion.end) for exclusion in policy.exclusions] if policy else []
         )
-        return self._path([*spans, (self._now, freeze)] if isinstance(freeze, datetime) else spans)
+        return self._path([*spans, (self._now, freeze)] if known(freeze) else spans)
 
     def shapes(self, life: SimulatedNode) -> Iterator[Shape]:
         """Yield the shapes that show one node from its creation to its expiry deadline.

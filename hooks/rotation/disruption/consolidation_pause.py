@@ -14,7 +14,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.urgent import OVERTIME
-from hooks.rotation.policy.consolidation import ALWAYS, Pause, missing_pauses, paused_time
+from hooks.rotation.policy.consolidation import ALWAYS_PAUSED, Pause, missing_pauses, paused_time
 from hooks.rotation.policy.schedule import expected_drain_time, max_rotation_time
 from hooks.rotation.policy.windows import Windows
 
@@ -42,7 +42,7 @@ class ConsolidationPause:
     @property
     def is_permanent(self) -> bool:
         """Whether the added budgets would leave no time for consolidation."""
-        return self.weekly == ALWAYS.duration
+        return self.weekly == ALWAYS_PAUSED.duration
 
 
 def can_pause(pool: Pool) -> bool:

@@ -11,6 +11,7 @@ from hooks.rotation.context import Governed, View
 from hooks.rotation.healing.rules import Examiner
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.sampling import share_of
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.healing import TIME_TO_JUDGE, Eviction, KeptPod
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import Jobs
@@ -105,15 +106,13 @@ def _has_not_helped(
 
 def worth_keeping(view: View, evictions: Iterable[Eviction]) -> tuple[Eviction, ...]:
     """Return the latest evictions of each Node and of each workload, while they can still matter."""
-    drifted = {
-        c.name: c.drifted_at or view.now for c in view.obs.claims if c.drifted and not c.deleting
-    }
-    first_drift = min(drifted.values(), default=None)
+    drifted = {c.name: c.drifted_at for c in view.obs.claims if c.drifted and not c.deleting}
+    first_drift = min(drifted.values(), default=NEVER)
     kept = []
     for each in sorted(evictions, key=lambda e: (e.at, e.claim, e.workload.identity)):
         # The node may be deleted as soon as it is empty, long before the eviction has shown anything.
         is_recent = abs(view.now - each.at) < TIME_TO_JUDGE
-        has_peers = first_drift is not None and first_drift <= each.at
+        has_peers = first_drift <= each.at
         if each.claim in drifted or is_recent or (each.in_vain and has_peers):
             kept.append(each)
     by_node = {each.claim: each for each in kept if not each.in_vain}

@@ -19,7 +19,7 @@ from hooks.rotation.health.drift import is_corrected, is_outdated
 from hooks.rotation.health.sampling import share_of, turn_at
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, Upkeep
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.healing import NOTHING_TO_HEAL, Eviction, Healing
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
@@ -164,7 +164,7 @@ def _is_decided(view: View, cure: Cure) -> bool:
 def _may_evict_now(view: View) -> bool:
     """Return whether the Drifted Nodes are closed, so that no replacement can land on one."""
     latest = view.pool.last_eviction
-    if latest is None:
+    if latest == ALWAYS:
         return False
     closed = {node.name for node in view.obs.nodes if node.closed}
     if all(claim.node_name in closed for claim in claims_to_close(view.obs)):

@@ -292,7 +292,7 @@ class Examiner:
         return [*first, *share_of(others, MAX_WORKLOADS, turn)][:MAX_WORKLOADS]
 
     def _dead_pods_on(self, claim: Claim) -> Iterator[DeadPod]:
-        drifted_at = claim.drifted_at or self._now
+        drifted_at = min(claim.drifted_at, self._now)
         is_blamed = self._halt is not None and may_replace_during_halt(self._halt, claim)
         for pod in sorted(self._reader.pods_on(claim.node_name), key=lambda pod: pod.key):
             workload = workload_of(pod)

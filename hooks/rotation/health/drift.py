@@ -3,6 +3,7 @@
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.trial import Halt, Trial
@@ -13,12 +14,12 @@ EARLY_DRIFT: Final = timedelta(minutes=10)
 
 def drifted_early(claim: Claim) -> bool:
     """Return whether the NodeClaim became Drifted within ten minutes of its creation."""
-    return claim.drifted_at is not None and claim.drifted_at - claim.created <= EARLY_DRIFT
+    return claim.drifted_at - claim.created <= EARLY_DRIFT
 
 
 def is_newer_than_drift(claim: Claim, drifted: Claim) -> bool:
     """Return whether ``claim`` already has an image or template that the node ``drifted`` still awaits."""
-    return drifted.drifted_at is not None and claim.created > drifted.drifted_at
+    return claim.created > drifted.drifted_at
 
 
 def is_outdated(obs: Observation, claim: Claim) -> bool:
@@ -56,7 +57,7 @@ def next_node_differs(obs: Observation, trial: Trial, failed_at: datetime) -> bo
     failed = [claim for claim in failed if claim.node_name in trial.nodes] or failed
     if not all(claim.drifted for claim in failed):
         return False
-    if any(is_outdated(obs, c) or (c.drifted_at or failed_at) > failed_at for c in failed):
+    if any(is_outdated(obs, c) or failed_at < c.drifted_at < NEVER for c in failed):
         return True
     current = [c for c in obs.claims if c.registered and not c.drifted and not c.deleting]
     # After a pin, the old nodes are no longer Drifted.

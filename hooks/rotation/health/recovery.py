@@ -102,7 +102,7 @@ def _new_pods_run(pods: Iterable[Pod], since: datetime) -> bool:
     oldest, or a Pod that runs on an old node would hide one that is stuck on a new node.
     """
     new = [pod for pod in pods if pod.node_name and pod.is_newer(since)]
-    first = min((pod.created for pod in new if isinstance(pod.created, datetime)), default=None)
+    first = min((pod.created for pod in new), default=None)
     return any(pod.ready and pod.created == first for pod in new)
 
 

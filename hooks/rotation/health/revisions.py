@@ -14,7 +14,7 @@ from typing import Final
 from hooks.rotation.health.controllers import ready_pods_to_move, runs_rotations
 from hooks.rotation.health.soak import soak_end
 from hooks.rotation.health.verdict import Terms, judge
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Safety
@@ -91,6 +91,6 @@ def revision_of(reader: Reader, node: Node | None) -> Revision | None:
 
 def _soak_end_on(claim: Claim, verdict: Verdict, soak: timedelta) -> datetime:
     # No single Pod of a CI or batch node may last as long as the soak, so the node's age counts for those.
-    if verdict.pod.runs_to_completion or not isinstance(verdict.pod.ready_since, datetime):
+    if verdict.pod.runs_to_completion or verdict.pod.ready_since == ALWAYS:
         verdict = replace(verdict, since=claim.created)
     return soak_end((verdict,), soak)

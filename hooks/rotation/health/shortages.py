@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.health.controllers import read_health, workloads_of_pods
-from hooks.rotation.model.durations import ALWAYS, NEVER
+from hooks.rotation.model.durations import ALWAYS, NEVER, known
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.records import Shortage, Workload
 from hooks.rotation.successor.pod_requests import reschedulable_pods
@@ -28,8 +28,8 @@ def short_since(reader: Reader, workload: Workload) -> datetime:
         return ALWAYS
     # Nothing shows since when a Pod has been missing.
     pods = health.pods if len(health.pods) >= health.size else ()
-    times = (pod.ready_since or pod.created for pod in pods if not pod.ready)
-    last_loss = max((at for at in times if isinstance(at, datetime)), default=NEVER)
+    times = (known(pod.ready_since) or pod.created for pod in pods if not pod.ready)
+    last_loss = known(max(times, default=NEVER)) or NEVER
     recorded = (
         each.since
         for pool in reader.pools()
@@ -39,8 +39,7 @@ def short_since(reader: Reader, workload: Workload) -> datetime:
     since = min((last_loss, *recorded))
     # A Deployment's condition also outlasts a rollout.
     controller = None if workload.labels is not None else reader.controller(*workload.identity)
-    reported = None if controller is None else controller.unavailable_since
-    return min(since, reported) if isinstance(reported, datetime) else since
+    return since if controller is None else min(since, controller.unavailable_since)
 
 
 def shortages_on(reader: Reader, node: str, now: datetime, until: datetime) -> Iterator[Shortage]:

@@ -222,8 +222,7 @@ class Hearing:
         is_known = version_hash(pod) in known.split(",")
         # The graceful drain moves a Ready Pod with a restart, which changes the template but not the version.
         # A later release inherits the restart's annotation, but its Pods are created later.
-        created = pod.created if isinstance(pod.created, datetime) else self.now
-        earliest = max(self.trial.since, add_clamped(created, -_TIME_TO_RESTART))
+        earliest = max(self.trial.since, add_clamped(pod.created, -_TIME_TO_RESTART))
         return is_known or is_restarted_since(pod, earliest) or bool(self._broken_by(workload))
 
     def _rotation_of(self, pod: Pod, workload: Workload) -> VerificationRecord | None:
@@ -274,7 +273,7 @@ class Hearing:
         """Return some of the Pods whose nodes lack what is being rolled out."""
         # The oldest Pods are the most likely to be on old nodes.
         elsewhere = (pod for pod in pods if pod.node_name and not self._is_on_trial(pod.node_name))
-        oldest = sorted(elsewhere, key=lambda pod: (str(pod.created), pod.key))
+        oldest = sorted(elsewhere, key=lambda pod: (pod.created, pod.key))
         old = set()
         for is_ready in (True, False):
             alike = (pod for pod in oldest if (pod.ready and not pod.restarts) is is_ready)
@@ -371,4 +370,4 @@ def _may_have_caused(pool: Pool, exited_at: datetime, timeout: timedelta) -> boo
     # A move that has stopped or gone back has restarted Pods too.
     ends += (pool.last_failure_at, *(each.at for each in pool.returns.moves))
     # A moved database has recoveryTimeout to come back.
-    return any(isinstance(end, datetime) and exited_at - end <= timeout for end in ends)
+    return any(exited_at - end <= timeout for end in ends)

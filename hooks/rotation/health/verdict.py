@@ -31,7 +31,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
+from hooks.rotation.model.durations import NEVER, ZERO, add_clamped, known
 from hooks.rotation.model.pods import STARTING_REASONS, Pod
 from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
 
@@ -93,8 +93,8 @@ def judge(pod: Pod, now: datetime, terms: Terms) -> Verdict:
     """Return whether the Pod is healthy, starting or failing, since when, and what the cause points to."""
     sign = _sign_of(pod, now, terms)
     if sign is Sign.READY:
-        return Verdict(pod, State.HEALTHY, sign, pod.last_change or ALWAYS, NEVER)
-    since = _troubled_since(pod, sign) or now
+        return Verdict(pod, State.HEALTHY, sign, pod.last_change, NEVER)
+    since = known(_troubled_since(pod, sign)) or now
     deadline = _deadline(pod, sign, since, terms)
     is_starting = sign in _SIGNS_OF_A_START and now < deadline
     state = State.STARTING if is_starting else State.FAILING
@@ -120,10 +120,10 @@ def _is_lost(pod: Pod, now: datetime) -> bool:
     """Return whether the kubelet has evicted the Pod, or has died with it."""
     if not pod.unready:
         return False
-    if not isinstance(pod.ends_by, datetime):
+    if not pod.deleting:
         return pod.phase == "Failed"
     # A Pod that fails while it shuts down has only been deleted.
-    if (pod.last_change or now) >= pod.ends_by - pod.grace:
+    if pod.last_change >= pod.ends_by - pod.grace:
         return False
     return pod.phase == "Failed" or now - pod.ends_by > _KUBELET_DELAY
 
@@ -134,7 +134,7 @@ def _sign_of_ready_pod(pod: Pod, now: datetime, terms: Terms) -> Sign:
         return Sign.READY
     if _may_crash_again(pod, now, terms.timeout):
         return Sign.CRASHING
-    if (pod.last_change or ALWAYS) > terms.flaps_since:
+    if pod.last_change > terms.flaps_since:
         return Sign.RELAPSED
     return Sign.READY
 
@@ -170,7 +170,7 @@ def _may_crash_again(pod: Pod, now: datetime, timeout: timedelta) -> bool:
     if crash.restarted is None:
         return True
     # A single crash that has not repeated by now is over.
-    if crash.restarts <= 1 and now - max(crash.restarted, pod.last_change or ALWAYS) >= timeout:
+    if crash.restarts <= 1 and now - max(crash.restarted, pod.last_change) >= timeout:
         return False
     return now - crash.restarted < min(2 * crash.ran, _LONGEST_SUSPICION)
 
@@ -178,8 +178,6 @@ def _may_crash_again(pod: Pod, now: datetime, timeout: timedelta) -> bool:
 def _time_until_unready(pod: Pod) -> timedelta:
     """Return how long after its start the Pod turned unready, or zero if it has never been Ready."""
     if pod.phase == "Pending" or not pod.unready:
-        return ZERO
-    if not isinstance(pod.started, datetime) or not isinstance(pod.ready_since, datetime):
         return ZERO
     # The kubelet first sets the Ready condition to False when it accepts the Pod.
     span = pod.ready_since - pod.started
@@ -189,12 +187,10 @@ def _time_until_unready(pod: Pod) -> timedelta:
 # --- The times and the cause. ---
 
 
-def _troubled_since(pod: Pod, sign: Sign) -> datetime | None:
+def _troubled_since(pod: Pod, sign: Sign) -> datetime:
     # Each restart changes the Ready condition, so that does not show when a crash loop began.
     is_loop = sign is Sign.CRASHING and pod.last_crash is not None and pod.last_crash.restarts > 1
-    if isinstance(pod.created, datetime) and (is_loop or pod.phase == "Pending"):
-        return pod.created
-    return pod.last_change
+    return pod.created if is_loop or pod.phase == "Pending" else pod.last_change
 
 
 def _deadline(pod: Pod, sign: Sign, since: datetime, terms: Terms) -> datetime:
@@ -248,9 +244,7 @@ def is_unsteady(
     # A single crash needs no excuse, because it never counts. Nor does it explain a crash loop.
     if crash is not None and crash.restarts > 1 and now - (crash.restarted or now) < recently:
         return True
-    if not isinstance(pod.ready_since, datetime) or now - pod.ready_since >= timeout:
-        return False
-    return startup_time(pod) is None
+    return now - pod.ready_since < timeout and startup_time(pod) is None
 
 
 def startup_time(pod: Pod) -> timedelta | None:
@@ -259,11 +253,9 @@ def startup_time(pod: Pod) -> timedelta | None:
     A Pod that was unready for a moment soon after its start looks like one that has started slowly.
     """
     restarted = None if pod.last_crash is None else pod.last_crash.restarted
-    starts = [at for at in (pod.created, pod.started, restarted) if isinstance(at, datetime)]
-    if not pod.ready or not starts or not isinstance(pod.ready_since, datetime):
-        return None
-    took = pod.ready_since - max(starts)
-    return took if ZERO <= took <= MAX_STARTUP else None
+    starts = filter(None, (known(pod.created), known(pod.started), restarted))
+    took = pod.ready_since - max(starts, default=NEVER)
+    return took if pod.ready and ZERO <= took <= MAX_STARTUP else None
 
 
 def time_needed_to_start(pod: Pod, believed: timedelta = MAX_STARTUP) -> timedelta:
@@ -283,15 +275,15 @@ def failing_since(verdict: Verdict) -> datetime:
     """Return when a Pod that is not healthy began to fail. For a crash loop, that is an estimate."""
     pod = verdict.pod
     crash = pod.last_crash
+    latest = known(pod.last_change) or verdict.since
     if crash is None or crash.ran >= LONG_RUN or verdict.sign is not Sign.CRASHING:
-        return pod.last_change or verdict.since
+        return latest
     # Each restart changes the Ready condition, so only their number shows how long the loop has lasted.
     doublings = min(crash.restarts, _DOUBLINGS)
     waited = _FIRST_BACKOFF.total_seconds() * (2**doublings - 1)
     waited += LONGEST_BACKOFF.total_seconds() * (crash.restarts - doublings)
     lasted = waited + crash.ran.total_seconds() * crash.restarts
-    latest = pod.last_change or verdict.since
-    age = (latest - pod.created).total_seconds() if isinstance(pod.created, datetime) else 0
+    age = (latest - pod.created).total_seconds()
     return latest - timedelta(seconds=min(lasted, age))
 
 
@@ -300,9 +292,7 @@ def has_worked(verdict: Verdict) -> bool:
     pod = verdict.pod
     if time_to_fail(pod) >= _SHORTEST_RUN:
         return True
-    if pod.last_crash is None or not isinstance(pod.started, datetime):
-        return False
-    return failing_since(verdict) - pod.started >= LONGEST_BACKOFF
+    return pod.last_crash is not None and failing_since(verdict) - pod.started >= LONGEST_BACKOFF
 
 
 def time_to_fail(pod: Pod) -> timedelta:

@@ -51,4 +51,4 @@ def has_same_version(pod: Pod, record: VerificationRecord) -> bool:
 
 def is_restarted_since(pod: Pod, time: datetime) -> bool:
     """Return whether the Pod's template has the annotation of a restart at or after ``time``."""
-    return isinstance(pod.rollout_restart, datetime) and pod.rollout_restart >= time
+    return pod.rollout_restart >= time

@@ -12,9 +12,8 @@ from typing import Any, Final, NamedTuple
 
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.codes import Finding
-from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.moves import MoveState, Return
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.present import Present
 from hooks.rotation.model.reasons import Reason
@@ -150,7 +149,7 @@ class PoolGauges:
     window_active: bool = False
     conflict: bool = False
     """Whether several RotationPolicies tie for the NodePool, or the one that governs it is invalid."""
-    freeze_until: ParsedTime = None
+    freeze_until: datetime = ALWAYS
     age_threshold: timedelta = ZERO
     max_age: timedelta = ZERO
     chances: int = 0

@@ -97,6 +97,12 @@ def parse_timestamp(text: str | None) -> ParsedTime:
     return _parse_stamp(text)
 
 
+def parse_time(text: str | None, default: datetime) -> datetime:
+    """Parse an RFC 3339 timestamp. Return ``default``, which is ALWAYS or NEVER, if there is no valid one."""
+    parsed = parse_timestamp(text)
+    return parsed if isinstance(parsed, datetime) else default
+
+
 def format_go_duration(span: timedelta) -> str:
     """Format a duration exactly as Go's ``Duration.String`` does, such as ``1h17m0s``, ``25s`` or ``0s``."""
     sign, micros = _sign_and_micros(span)
@@ -143,8 +149,15 @@ def format_timestamp(at: datetime) -> str:
     return at.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="seconds") + "Z"
 
 
+def known(at: datetime) -> datetime | None:
+    """Return the time, or None for ALWAYS and NEVER, which no record or report can show."""
+    return at if ALWAYS < at < NEVER else None
+
+
 def add_clamped(at: datetime, by: timedelta) -> datetime:
-    """Return the UTC time ``at`` plus ``by``, clamped to the range of ``datetime`` instead of overflowing."""
+    """Return the UTC time ``at`` plus ``by``. An overflow gives ALWAYS or NEVER, and those never change."""
+    if not ALWAYS < at < NEVER:
+        return at
     try:
         return at + by
     except OverflowError:

@@ -5,7 +5,13 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
+from hooks.rotation.model.durations import (
+    NEVER,
+    ZERO,
+    add_clamped,
+    format_timestamp,
+    parse_duration,
+)
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 
 _MAX_QUOTED_LENGTH: Final = 32
@@ -24,7 +30,7 @@ def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
         return ""
     if duration <= ZERO:
         return ""
-    if not isinstance(pod.started, datetime):
+    if pod.started == NEVER:
         return f"{names.DO_NOT_DISRUPT} for {text} from the Pod's start"
     until = add_clamped(pod.started, duration)
     return f"{names.DO_NOT_DISRUPT} until {format_timestamp(until)}" if now < until else ""

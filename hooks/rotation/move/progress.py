@@ -46,11 +46,8 @@ class Members(NamedTuple):
 
     def surely_ready_elsewhere(self, now: datetime) -> int:
         """Return ``ready_elsewhere`` without the Pods whose eviction the controller may not have counted."""
-        ready = self.ready_elsewhere
-        for pod in self.leaving:
-            if isinstance(pod.ends_by, datetime) and now - (pod.ends_by - pod.grace) < POLL_DELAY:
-                ready -= 1
-        return max(ready, 0)
+        uncounted = sum(now - (pod.ends_by - pod.grace) < POLL_DELAY for pod in self.leaving)
+        return max(self.ready_elsewhere - uncounted, 0)
 
 
 @dataclass(frozen=True, slots=True)

@@ -84,7 +84,7 @@ def with_restarted_version(
     others = [pod for pod in new if is_new_version(pod, record)]
     if record.has_other_template or not others:
         return record
-    first = min(others, key=lambda pod: (str(pod.created), pod.key))
+    first = min(others, key=lambda pod: (pod.created, pod.key))
     versions = record.versions
     if is_restarted_since(first, started):
         versions += (version_hash(first),)

@@ -21,7 +21,6 @@ from typing import Final
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import Backlog, time_to_delete
 from hooks.rotation.policy.calendar import outside
@@ -85,16 +84,15 @@ def ahead_of(backlog: Backlog) -> Ahead:
     return replace(plan, starts=starts)
 
 
-def plan_ahead(backlog: Backlog, recorded: ParsedTime) -> Ahead:
+def plan_ahead(backlog: Backlog, recorded: datetime) -> Ahead:
     """Return the early rotations that save the most nodes. ``recorded`` is the ``ahead-until`` annotation."""
     now = backlog.now
-    known = recorded if isinstance(recorded, datetime) else now
-    if known <= now and not backlog.missed:
+    if recorded <= now and not backlog.missed:
         return Ahead(urgency=backlog.urgency, forced=backlog.forced)
     earliest = backlog.useful_from
     rescued = backlog.rescued
     savable = [each for each in backlog.at_stake if each.name in earliest]
-    at_risk = rescued | {each.name for each in savable if each.expiry <= known}
+    at_risk = rescued | {each.name for each in savable if each.expiry <= recorded}
     groups = list(_crowded_groups(backlog, savable, at_risk))
     if not groups:
         return Ahead(urgency=backlog.urgency, forced=backlog.forced)
@@ -117,7 +115,7 @@ def plan_ahead(backlog: Backlog, recorded: ParsedTime) -> Ahead:
             if earliest[each.name] <= now < times.get(each.name, each.due)
         ],
         until=max(
-            (e.expiry for e in first if e.name in rescued and e.expiry > known), default=None
+            (e.expiry for e in first if e.name in rescued and e.expiry > recorded), default=None
         ),
     )
 
@@ -136,7 +134,7 @@ def is_too_late(policy: Policy, claim: Claim, now: datetime) -> bool:
     """Return whether the node lets all others go first, because it will expire before it has a successor."""
     return (
         policy.rotate_ahead
-        and (deadline(claim) or NEVER) - now < time_to_delete(policy)
+        and deadline(claim) - now < time_to_delete(policy)
         and mode_for(policy, claim, now) is Mode.SURGE
     )
 

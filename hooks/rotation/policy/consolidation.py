@@ -31,7 +31,7 @@ class Pause:
     duration: timedelta
 
 
-ALWAYS: Final = Pause((0,), (0,), (0,), timedelta(weeks=1))
+ALWAYS_PAUSED: Final = Pause((0,), (0,), (0,), timedelta(weeks=1))
 """The pause of a budget that has no schedule."""
 
 
@@ -57,7 +57,7 @@ def missing_pauses(
     covered = _minutes_of(span for pause in existing for span in _spans_of(pause))
     spans = [span for span in _runs(needed) if not _minutes_of([span]) <= covered]
     if spans == [_Span(0, WEEK_MINUTES)]:
-        return (ALWAYS,)
+        return (ALWAYS_PAUSED,)
     while len(pauses := _combine(spans)) > max(limit, 1):
         spans = _close_shortest_gap(spans)
     return pauses

@@ -13,7 +13,6 @@ from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
 from hooks.rotation.model.durations import (
-    NEVER,
     add_clamped,
     format_human_duration,
     format_timestamp,
@@ -52,7 +51,7 @@ def _too_few_windows(
     lives = [
         (claim, end)
         for claim in (*claims, *future)
-        if now < (end := deadline(claim) or NEVER) < timetable.calendar.end
+        if now < (end := deadline(claim)) < timetable.calendar.end
         and any(span.start < end and span.end > claim.created for span in spans)
         and not has_short_lead(policy, schedule, claim)
     ]
@@ -93,7 +92,7 @@ def _outlasts_nodes(
     if reopens - opens <= schedule.period or not (too_short or too_late):
         return None
     after = max(now, span.start) if too_late else now
-    doomed = sorted(c.name for c in claims if after < (deadline(c) or NEVER) < reopens)
+    doomed = sorted(c.name for c in claims if after < deadline(c) < reopens)
     subject = f"NodeClaims {format_name_list(doomed)}" if doomed else "The NodePool's nodes"
     subject += ", or the nodes that replace them," if doomed and not too_late else ""
     message = (

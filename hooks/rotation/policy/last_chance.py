@@ -60,12 +60,12 @@ def first_forced_start(policy: Policy, claim: Claim, allowed: datetime, now: dat
         return allowed
     calendar = calendar_of(policy, now)
     opens, _ = calendar.last_window(last_start(policy, claim))
-    first = max(allowed, opens) if deadline(claim) is not None else NEVER
+    first = max(allowed, opens) if deadline(claim) < NEVER else NEVER
     overdue = max(allowed, drift_deadline(policy, claim))
     if overdue < min(first, calendar.end):
         opens, _ = calendar.last_window(_end_after_drift_deadline(policy, claim, max(allowed, now)))
         first = min(first, max(overdue, opens))
-    return first if calendar.first_open(max(first, now)) < (deadline(claim) or NEVER) else NEVER
+    return first if calendar.first_open(max(first, now)) < deadline(claim) else NEVER
 
 
 def _end_after_drift_deadline(policy: Policy, claim: Claim, at: datetime) -> datetime:
@@ -101,7 +101,7 @@ def last_chances(
 
     def urgency(queued: Queued) -> tuple[datetime, OrderKey]:
         claim = queued.claim
-        return min(deadline(claim) or NEVER, drift_ends[claim.name]), order_key(claim)
+        return min(deadline(claim), drift_ends[claim.name]), order_key(claim)
 
     demands = [
         Demand(

@@ -9,7 +9,6 @@ that concern a single node.
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from datetime import datetime
 from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
@@ -109,7 +108,7 @@ def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
             f"is open between the time they become due and their expiry.{advice}"
         )
     elif len(missed) > window_count * schedule.capacity:
-        frozen = isinstance(end := backlog.timetable.pool.freeze, datetime) and end > backlog.now
+        frozen = backlog.timetable.pool.is_frozen(backlog.now)
         text = (
             f"{len(missed)} NodeClaims have no usable maintenance window left before they expire. In "
             f"total, {len(missed)} will expire without a rotation. "

@@ -69,7 +69,7 @@ NO_WAIT: Final = Wait()
 
 def backoff_end(policy: Policy, claim: Claim) -> datetime:
     """Return when the whole back-off after the node's last failed attempt ends, or ALWAYS if none failed."""
-    if claim.state is not ClaimState.FAILED or not isinstance(claim.failed_at, datetime):
+    if claim.state is not ClaimState.FAILED:
         return ALWAYS
     return add_clamped(claim.failed_at, backoff(policy, claim.retry_count))
 
@@ -78,7 +78,7 @@ def wait_after_attempt(
     policy: Policy, open_time: OpenTime, window_over: WindowOver, claim: Claim
 ) -> Wait:
     """Return the back-off of a NodeClaim whose state is ``failed``."""
-    if not isinstance(claim.failed_at, datetime):
+    if claim.failed_at == ALWAYS:
         return NO_WAIT
     # A back-off that outlasts the window of the failure would waste the rest of that window. The longest of
     # the earlier back-offs that ends in it applies instead.

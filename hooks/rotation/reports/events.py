@@ -17,11 +17,17 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.may_move.rounds import pods_of_later_rounds
 from hooks.rotation.context import Rotation, View
-from hooks.rotation.model.durations import elapsed, format_timestamp, parse_duration
+from hooks.rotation.model.durations import (
+    ALWAYS,
+    NEVER,
+    elapsed,
+    format_timestamp,
+    known,
+    parse_duration,
+)
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
@@ -117,7 +123,7 @@ def phase_durations(lane: Lane, now: datetime) -> tuple[tuple[str, timedelta], .
     # A phase is left out if the NodePool annotation that records its timing is missing or invalid.
     with suppress(ValueError):
         phases.append((SURGE_WAIT, parse_duration(lane.surge_wait or "")))
-    if isinstance(lane.draining_at, datetime):
+    if lane.draining_at > ALWAYS:
         phases.append((DRAIN, elapsed(lane.draining_at, now)))
     return tuple(phases)
 
@@ -260,9 +266,9 @@ def governance_lost_event(view: View, claim: Claim, why: Reason) -> EmitEvent | 
     Return None if the annotations of the old NodeClaim, ``claim``, show no rotation to roll back.
     """
     # The NodeClaim's annotations show whether the rotation had begun.
-    since = claim.started_at or (claim.failed_at if claim.state is not None else None)
-    if since is None and claim.state is None:
+    if claim.started_at == NEVER and claim.state is None:
         return None
+    since = known(claim.started_at) or claim.failed_at
     name = event_name(view.pool.uid, claim.uid, Reason.GOVERNANCE_LOST, _timestamp_key(since))
     note = (
         f"The rotation of NodeClaim {claim.name} was rolled back, because {_WHY_NOT_GOVERNED[why]}"
@@ -425,8 +431,8 @@ def drain_stuck_event(rotation: Rotation, since: datetime, blockers: str) -> Emi
     return event_about(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
 
 
-def _timestamp_key(stamp: ParsedTime) -> str:
-    return format_timestamp(stamp) if isinstance(stamp, datetime) else ""
+def _timestamp_key(stamp: datetime) -> str:
+    return format_timestamp(stamp) if known(stamp) else ""
 
 
 def _why_early(view: View, at: datetime) -> str:

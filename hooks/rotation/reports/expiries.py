@@ -47,6 +47,6 @@ def _expiry_in_window(policy: Policy, claim: Claim, now: datetime) -> datetime |
     if claim.deleting_since is None or claim.state is ClaimState.DRAINING:
         return None
     expiry = deadline(claim)
-    if expiry is None or claim.deleting_since < expiry or not ZERO <= now - expiry <= REPORT_PERIOD:
+    if claim.deleting_since < expiry or not ZERO <= now - expiry <= REPORT_PERIOD:
         return None
     return expiry if calendar_of(policy, expiry).first_open(expiry) <= expiry else None

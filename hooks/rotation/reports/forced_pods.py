@@ -126,5 +126,5 @@ def _last_look(claim: Claim, since: datetime, pod_grace: timedelta) -> datetime:
 def _was_deleted_for(pod: Pod, deadline: datetime) -> bool:
     """Return whether the Terminating Pod was not evicted, and has until the node's deadline to stop."""
     was_evicted = any(kind == "DisruptionTarget" for kind, _, _ in pod.conditions)
-    ends_with_node = isinstance(pod.ends_by, datetime) and deadline - pod.ends_by <= _ROUNDING
+    ends_with_node = deadline - pod.ends_by <= _ROUNDING
     return ends_with_node and not was_evicted

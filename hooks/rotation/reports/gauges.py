@@ -13,7 +13,7 @@ from typing import Final
 from hooks.rotation.context import View
 from hooks.rotation.disruption.protection import protection_gaps
 from hooks.rotation.model.decision import Decision, PoolGauges, Trouble, Urgency
-from hooks.rotation.model.durations import SECOND, ZERO, elapsed
+from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, ZERO, elapsed, known
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim
@@ -64,7 +64,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     # The expiry of a node whose Pods have all moved harms no workload.
     soaking = {claim.name for claim in claims if _is_soaking(claim)}
     deadlines = (deadline(c) for c in claims if not c.deleting and c.name not in soaking)
-    nearest = min((end for end in deadlines if end is not None), default=None)
+    nearest = known(min(deadlines, default=NEVER))
     troubles = find_troubles(view)
     base_figures = PoolGauges(
         in_progress=len(pool.active_lanes),
@@ -75,7 +75,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         present=_present_for_alerts(view, troubles),
         closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
-        freeze_until=pool.freeze if pool.is_frozen(view.now) else None,
+        freeze_until=pool.freeze if pool.is_frozen(view.now) else ALWAYS,
         unprotected=_is_unprotected(view),
         handing_back=bool(pool.no_successor),
         drain_stuck=decision.reason is Reason.DRAIN_STUCK,

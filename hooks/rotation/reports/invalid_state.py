@@ -13,7 +13,6 @@ from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.shares import EVERYTHING
 from hooks.rotation.model.writes import EmitEvent
@@ -28,8 +27,7 @@ def report_invalid_annotations(obs: Observation) -> Upkeep:
     found: list[tuple[Pool | Claim, str, str]] = [
         (obs.pool, key, text) for key, text in _invalid_pool_annotations(obs.pool)
     ]
-    attempted = (c for c in obs.claims if c.state or c.started_at or c.failed_at or c.retry_count)
-    found += ((c, key, text) for c in attempted for key, text in _invalid_claim_annotations(c))
+    found += ((claim, key, text) for claim in obs.claims for key, text in claim.invalid_values)
     return Upkeep(
         reports=tuple(_log_line(*each) for each in found),
         events=tuple(_event(obs, *each) for each in found),
@@ -60,21 +58,10 @@ def _log_line(subject: Pool | Claim, key: str, text: str) -> LogLine:
 
 
 def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
-    lanes = pool.lanes
-    stamps = (
-        # A freeze annotation with an invalid end time still pauses the NodePool's rotations.
-        (names.FREEZE, pool.freeze),
-        *((lane_key(lane.number, names.LAST_ROTATION_AT), lane.last_rotation_at) for lane in lanes),
-        (names.LAST_FAILURE_AT, pool.last_failure_at),
-        *((lane_key(lane.number, names.DRAINING_AT), lane.draining_at) for lane in lanes),
-        (names.DUE_BEFORE, pool.due_before),
-        (names.ROTATE_NOW, pool.rotate_now),
-    )
-    for key, value in stamps:
-        if isinstance(value, Malformed):
-            yield key, value.text
+    yield from pool.invalid_values
     yield from pool.invalid_records
-    for lane in lanes:
+    for lane in pool.lanes:
+        yield from ((lane_key(lane.number, key), text) for key, text in lane.invalid_values)
         reservations = (
             (names.WORKLOADS, lane.workloads),
             (names.LAST_WORKLOADS, lane.last_workloads),
@@ -83,16 +70,3 @@ def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
         for key, entries in reservations:
             if EVERYTHING in entries:
                 yield lane_key(lane.number, key), ",".join(sorted(entries - {EVERYTHING}))
-
-
-def _invalid_claim_annotations(claim: Claim) -> Iterator[tuple[str, str]]:
-    values = (
-        (names.STATE, claim.state),
-        (names.STARTED_AT, claim.started_at),
-        (names.FAILED_AT, claim.failed_at),
-        (names.RETRY_COUNT, claim.retry_count),
-        (names.MOVE, claim.move),
-    )
-    for key, value in values:
-        if isinstance(value, Malformed):
-            yield key, value.text

@@ -91,12 +91,12 @@ def _notice(then: Situation, claim: Claim, left_over: Sequence[Claim]) -> Notice
 
 def _windows_left(then: Situation, claim: Claim) -> int:
     # A window after the last start still saves the node if the rotation takes its usual time.
-    last_start = (deadline(claim) or NEVER) - time_to_delete(then.policy)
+    last_start = deadline(claim) - time_to_delete(then.policy)
     return then.timetable.calendar.count(then.now + SECOND, last_start)
 
 
 def _has_missed_last_window(then: Situation, claim: Claim) -> bool:
-    return deadline(claim) is not None and not _windows_left(then, claim)
+    return deadline(claim) < NEVER and not _windows_left(then, claim)
 
 
 def _event_name(claim: Claim, closed: datetime) -> str:
@@ -106,9 +106,7 @@ def _event_name(claim: Claim, closed: datetime) -> str:
 def _left_over(view: View, then: Situation) -> list[Claim]:
     """Return the NodeClaims that were due at the end of the window and still wait, most urgent first."""
     # Neither a request nor drift has a time here, so only the first syncs can tell that it came in time.
-    since_then = (
-        isinstance(cutoff := view.pool.due_before, datetime) and then.now < cutoff <= view.now
-    )
+    since_then = then.now < view.pool.due_before <= view.now
     at_once = view.now - then.now <= DEFAULT_RESYNC_DELAY and not since_then
     # A paused rotation will not delete its node.
     rotating = () if view.is_paused else then.claims_of_other_lanes
@@ -150,9 +148,9 @@ def _blocker(candidate: Candidate) -> StartBlocker | None:
         )
 
 
-def _is_in_window(then: Situation, at: object) -> bool:
+def _is_in_window(then: Situation, at: datetime) -> bool:
     """Return whether ``at`` is a time after the opening of the window that has just closed."""
-    return isinstance(at, datetime) and at >= then.timetable.calendar.last_window(then.now)[0]
+    return at >= then.timetable.calendar.last_window(then.now)[0]
 
 
 def _describe(then: Situation, blocker: StartBlocker | None) -> str:
@@ -176,7 +174,7 @@ def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | No
     left = _windows_left(then, claim)
     outlook = (
         f"The node has {left} usable window(s) left, and expires at {format_timestamp(expiry)}."
-        if expiry
+        if expiry < NEVER
         else "The node never expires."
     )
     note = (

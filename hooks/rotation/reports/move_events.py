@@ -6,7 +6,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.may_move.released_pods import released_dead_pods
 from hooks.rotation.context import Rotation, View
-from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.durations import NEVER, format_timestamp
 from hooks.rotation.model.moves import MoveRefusals, MoveState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Notice
@@ -63,7 +63,7 @@ def returned_event(rotation: Rotation, move: MoveState) -> EmitEvent:
     claim = rotation.claim
     expiry = deadline(claim)
     kept = f"{_KEEPS_NODE} {claim.node_name}, and sends the failed Pods back to it."
-    if expiry is not None:
+    if expiry < NEVER:
         kept += f" Karpenter expires the Node at {format_timestamp(expiry)}."
     pool = rotation.pool.name
     note = f"{move.cause} {kept} {status_advice(pool)}"

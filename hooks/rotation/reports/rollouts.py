@@ -5,11 +5,10 @@ The user makes a request by setting the NodePool's ``due-before`` annotation to 
 """
 
 from dataclasses import replace
-from datetime import datetime
 
 from hooks import names
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.durations import ALWAYS, format_timestamp
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.writes import EmitEvent, Notice
@@ -20,7 +19,7 @@ def with_request_completed_event(obs: Observation, decision: Decision) -> Decisi
     """Add an Event to a sync's result (``decision``) once all nodes that a user asked to rotate are gone."""
     pool = obs.pool
     due_before = obs.pool.due_before
-    if not isinstance(due_before, datetime):
+    if due_before == ALWAYS:
         return decision
     stamp = format_timestamp(due_before)
     idle_after_rotation = decision.step is Step.IDLE and pool.last_success >= due_before
@@ -54,9 +53,7 @@ def drift_rollout_events(obs: Observation, decision: Decision) -> tuple[EmitEven
     if not obs.claims or any(claim.drifted for claim in obs.claims):
         return ()
     # The completion of a user's request is reported instead.
-    if isinstance(pool.due_before, datetime) and pool.renewed_before != format_timestamp(
-        pool.due_before
-    ):
+    if pool.due_before > ALWAYS and pool.renewed_before != format_timestamp(pool.due_before):
         return ()
     # Several lanes can complete in the same sync.
     newest = max(obs.claims, key=lambda claim: (claim.created, claim.name))

@@ -44,7 +44,7 @@ def fresh_drift_blocker(candidate: Candidate) -> StartBlocker | None:
     if not _reorders(situation.policy) or situation.pool.active_lanes or not candidate.only_drifted:
         return None
     at = candidate.claim.drifted_at
-    if at is None or not ZERO <= situation.now - at < DRIFT_DELAY:
+    if not ZERO <= situation.now - at < DRIFT_DELAY:
         return None
     detail = "The rotation starts in a moment, unless Karpenter marks a node as Drifted that should go first"
     return StartBlocker(Reason.OTHER_SURGES_FIRST, at + DRIFT_DELAY, detail)

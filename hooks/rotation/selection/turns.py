@@ -10,7 +10,7 @@ from hooks.rotation.checks.may_start.node_checks import claim_is_idle, claim_is_
 from hooks.rotation.checks.may_start.pool_checks import cooldown_is_over, failure_pause_is_over
 from hooks.rotation.checks.may_start.retries import node_may_be_tried_again
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped, known
 from hooks.rotation.model.lane import Lane, working_lanes
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
@@ -94,8 +94,7 @@ class Turns:
             return self._end_of(cooldown_is_over(in_lane))
         claim = self._claims.get(lane.anchor)
         schedule = situation.schedule
-        times = (claim and claim.started_at, lane.draining_at)
-        began = next((at for at in times if isinstance(at, datetime)), now)
+        began = (claim and known(claim.started_at)) or known(lane.draining_at) or now
         if now - began > schedule.max_rotation_time:
             return NEVER
         ends = max(now, add_clamped(began, schedule.expected_rotation_time))

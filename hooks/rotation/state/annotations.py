@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.durations import elapsed, format_go_duration, format_timestamp
+from hooks.rotation.model.durations import ALWAYS, elapsed, format_go_duration, format_timestamp
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, Lane, Mode, lane_key, working_lanes
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
@@ -106,18 +106,14 @@ def clear_idle_lanes(lanes: Sequence[Lane], policy: Policy | None, now: datetime
                 and not is_overdue(policy, lane.last_rotation_at, now)
             )
             removals |= {names.LAST_WORKLOADS: None} if lane.last_workloads and not recent else {}
-            if not still_needed and lane.number > 1 and isinstance(lane.last_rotation_at, datetime):
+            if not still_needed and lane.number > 1 and lane.last_rotation_at > ALWAYS:
                 removals[names.LAST_ROTATION_AT] = None
                 end_times.append(lane.last_rotation_at)
         # The returned keys already have each lane's prefix.
         changes |= with_lane_keys(lane, removals)
     # Lane 1 always keeps its `last-rotation-at` annotation. If a later time was removed from another lane,
     # lane 1 gets that time, so the NodePool still shows when it was last rotated.
-    first_lane_end = lanes[0].last_rotation_at
-    if end_times and (
-        first_lane_end is None
-        or (isinstance(first_lane_end, datetime) and first_lane_end < max(end_times))
-    ):
+    if lanes[0].last_rotation_at < max(end_times, default=ALWAYS):
         changes[names.LAST_ROTATION_AT] = format_timestamp(max(end_times))
     return changes
 

@@ -12,7 +12,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY
 def is_evicting(obs: Observation) -> bool:
     """Return whether a dead Pod is about to be evicted, or its replacement may still need a node."""
     latest = obs.pool.last_eviction
-    if latest is None or abs(obs.now - latest) >= DEFAULT_POLICY.ready_timeout:
+    if abs(obs.now - latest) >= DEFAULT_POLICY.ready_timeout:
         return False
     if obs.now - latest < EVICTION_TIME:
         return True

@@ -87,16 +87,13 @@ def free_lane(lanes: Collection[Lane], parallelism: int) -> Lane | None:
     usable += (e for e in lanes if e.number > last and e.verifying and not e.is_waiting)
     free = sorted(
         (lane for lane in usable if lane.anchor is None),
-        key=lambda lane: (lane.pending_verification is not None, _idle_since(lane)),
+        key=lambda lane: (
+            lane.pending_verification is not None,
+            bool(lane.invalid_values),
+            lane.last_rotation_at,
+        ),
     )
     return free[max(len(free) - places, 0)] if free and places > 0 else None
-
-
-def _idle_since(lane: Lane) -> float:
-    """Return a sort key in which a lane that was never used comes first, and an invalid time last."""
-    if isinstance(lane.last_rotation_at, datetime):
-        return lane.last_rotation_at.timestamp()
-    return float("-inf" if lane.last_rotation_at is None else "inf")
 
 
 def _is_ready_to_delete(obs: Observation, lane: Lane) -> bool:

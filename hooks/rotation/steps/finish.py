@@ -4,14 +4,12 @@ A rotation cannot continue if someone else deletes the old NodeClaim or the Node
 RotationPolicy applies any more. The steps remove the annotations and labels that the rotation set.
 """
 
-from datetime import datetime
-
 from hooks import names
 from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
 from hooks.rotation.cleanup.unused_nodes import unused_node_deletions
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
-from hooks.rotation.model.durations import ZERO, format_go_duration
+from hooks.rotation.model.durations import NEVER, ZERO, format_go_duration
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
@@ -153,7 +151,7 @@ def governance_lost(rotation: Rotation) -> Decision:
             resync_after=SHORT_RESYNC_DELAY,
         )
     cleanup = unused_node_deletions(view.obs, claim, None) if needs_cleanup else ()
-    has_leftovers = claim.started_at is not None or claim.surge_claim is not None
+    has_leftovers = claim.started_at < NEVER or claim.surge_claim is not None
     # A NodeClaim that is `failed` from an earlier attempt keeps that state, so its retry delay still
     # applies.
     in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
@@ -212,8 +210,7 @@ def _fallback_events(view: View) -> tuple[EmitEvent, ...]:
     # NodeClaim may be gone by the next sync. The Event is therefore attempted again when the rotation
     # completes.
     lane = view.lane
-    since = lane.draining_at
-    recent = isinstance(since, datetime) and view.now - since <= events.EVENT_REPEAT_PERIOD
+    recent = view.now - lane.draining_at <= events.EVENT_REPEAT_PERIOD
     fallback = lane.mode is not Mode.SURGE and lane.anchor_uid is not None
     return (events.deleted_without_successor_event(view),) if fallback and recent else ()
 

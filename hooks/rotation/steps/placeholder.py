@@ -19,7 +19,7 @@ from hooks.rotation.checks.may_write.new_nodes import is_node_launched_for
 from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
-from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.pods import Pod
@@ -36,7 +36,7 @@ from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
 from hooks.rotation.steps.rounds import is_for_another_round_size
 from hooks.rotation.steps.spread import waits_for_spread
-from hooks.rotation.successor.larger_node import LargerNode, TentativeSize, launch_timeout
+from hooks.rotation.successor.larger_node import LargerNode, TentativeSize
 from hooks.rotation.successor.merged_pools import merge_pools
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.placeholder_size import ClampOutcome
@@ -89,8 +89,7 @@ def larger_node_deadline(rotation: GovernedRotation) -> datetime | None:
     pod = rotation.view.pod
     if pod is None or pod.node_name or pod.labels.get(names.TENTATIVE_SIZE) != TentativeSize.LARGER:
         return None
-    created = pod.created if isinstance(pod.created, datetime) else rotation.now
-    return add_clamped(created, launch_timeout(rotation.policy, rotation.view.obs.all_claims))
+    return rotation.launch_deadline(pod)
 
 
 def record_larger_node(rotation: GovernedRotation) -> Changes:
@@ -126,7 +125,7 @@ def _has_time_for_another_attempt(rotation: GovernedRotation, claim: Claim) -> b
     retry_count = claim.failed_attempts + 1
     failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=retry_count)
     next_start = timetable.calendar.first_open(timetable.next_attempt(failed).until)
-    return add_clamped(next_start, rotation.time_limit) <= (deadline(claim) or NEVER)
+    return add_clamped(next_start, rotation.time_limit) <= deadline(claim)
 
 
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
@@ -137,9 +136,7 @@ def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
 
 def _first_requested_at(rotation: GovernedRotation) -> datetime:
     """Return the start of the attempt, or the end of the user's freeze if that is later."""
-    started_at = rotation.started_at or rotation.now
-    freeze = rotation.pool.freeze
-    return max(started_at, freeze) if isinstance(freeze, datetime) else started_at
+    return max(rotation.started_at or rotation.now, rotation.pool.freeze)
 
 
 def _missing_since(rotation: GovernedRotation) -> datetime:

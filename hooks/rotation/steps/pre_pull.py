@@ -14,7 +14,7 @@ from hooks import names
 from hooks.rotation.checks.may_write.pre_pull import current_pull, is_pull_over, missing_images
 from hooks.rotation.context import GovernedRotation, kept_pre_pull_pod
 from hooks.rotation.model.decision import Manifest
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import add_clamped, known
 from hooks.rotation.model.images import BATCH_SIZE, PrePull, PullProblem, PullRecord, PullStatus
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod
@@ -131,7 +131,7 @@ class _Pull:
     def _ends_at(self, record: PullRecord) -> datetime:
         timeout = add_clamped(record.started, self._settings.timeout)
         latest = latest_optional_wait(self._rotation.policy, self._rotation.claim)
-        return timeout if self._settings.required or latest is None else min(timeout, latest)
+        return timeout if self._settings.required else min(timeout, latest)
 
     def _next_state(self, record: PullRecord) -> tuple[PullRecord, Manifest | None]:
         """Return the record that follows from the pre-pull Pod's status, and the Pod to list."""
@@ -179,7 +179,7 @@ class _Pull:
         return not missing_images(self._images, record).keys() <= tried
 
     def _age(self, record: PullRecord, pod: Pod) -> timedelta:
-        return self._now - (pod.created if isinstance(pod.created, datetime) else record.started)
+        return self._now - (known(pod.created) or record.started)
 
     def _is_outdated(self, status: PullStatus, record: PullRecord) -> bool:
         needed = images_in(status).keys() <= missing_images(self._images, record).keys()

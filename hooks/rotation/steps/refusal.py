@@ -17,7 +17,7 @@ from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.decision import ADVANCING_STEPS, Decision, LogLine, Step
-from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.durations import format_timestamp, known
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
@@ -159,5 +159,7 @@ def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
         f"{with_period(refusal.message)} {consequence} {advice}"
     )
     # The message is not part of the name, because some webhooks put a request ID into each message.
-    name = event_name(obs.pool.uid, Reason.WRITE_REFUSED, request, str(obs.pool.last_failure_at))
+    name = event_name(
+        obs.pool.uid, Reason.WRITE_REFUSED, request, str(known(obs.pool.last_failure_at))
+    )
     return event_about(obs.pool, name, Reason.WRITE_REFUSED, note, obs.now)

@@ -13,10 +13,9 @@ from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_no
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
-from hooks.rotation.model.durations import format_go_duration, format_timestamp
+from hooks.rotation.model.durations import ALWAYS, format_go_duration, format_timestamp
 from hooks.rotation.model.images import PullProblem
 from hooks.rotation.model.nodes import ABORTED_BY_USER, Claim, ClaimState
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
@@ -159,7 +158,7 @@ def _end_overdue_or_aborted(
         # Only another rotation is sure to end soon. In the other cases the successor would stand idle.
         soon = wait.reason is Reason.WORKLOAD_BUSY
         return postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
-    if not rotation.aborted and claim.waited_attempt and claim.waited_attempt == claim.started_at:
+    if not rotation.aborted and claim.waited_attempt == claim.started_at:
         return postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
     if rotation.aborted:
         return fail_attempt(rotation, Step.ROLL_BACK, reason, _ABORTS[reason], cleanup)
@@ -201,18 +200,15 @@ def retry(rotation: GovernedRotation) -> Decision:
 def rest(rotation: GovernedRotation) -> Decision:
     """End a failed rotation that cannot be retried yet, so that the NodePool can rotate another node."""
     claim = rotation.claim
-    last = rotation.pool.last_failure_at
     unreported = _unreported_failure(rotation) or ()
     annotations = clear_rotation(rotation.lane)
-    failed_at = claim.failed_at
     # Advance the NodePool's `last-failure-at` to the time of the failure, and never move it back, so that
     # the policy's failurePause always applies.
-    if isinstance(failed_at, datetime) and not isinstance(last, Malformed) and _pauses_pool(claim):
-        # A failed-at in the future must not block every rotation in the NodePool.
-        past = min(failed_at, rotation.now)
-        latest = past if last is None else max(past, last)
-        if latest != last:
-            annotations[names.LAST_FAILURE_AT] = format_timestamp(latest)
+    # A failed-at in the future must not block every rotation in the NodePool.
+    past = min(claim.failed_at, rotation.now)
+    is_valid = names.LAST_FAILURE_AT not in dict(rotation.pool.invalid_values)
+    if past > rotation.pool.last_failure_at and is_valid and _pauses_pool(claim):
+        annotations[names.LAST_FAILURE_AT] = format_timestamp(past)
     blocker = rotation.retry_blocker or StartBlocker(Reason.BACKING_OFF)
     return Decision(
         Step.REST,
@@ -409,8 +405,7 @@ def _pause_during_attempt(rotation: GovernedRotation) -> Reason | None:
     """Return whether a freeze or a hold has paused rotations during a part of this attempt, or None."""
     if pause := rotation.view.pause_reason:
         return pause
-    until = rotation.pool.freeze
-    if isinstance(until, datetime) and until > (rotation.started_at or rotation.now):
+    if rotation.pool.is_frozen(rotation.started_at or rotation.now):
         return Reason.FROZEN
     if not rotation.claim.was_frozen:
         return None
@@ -458,7 +453,7 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     claim = rotation.claim
     last = rotation.pool.last_failure_at
     failed_at = claim.failed_at
-    if not isinstance(failed_at, datetime) or isinstance(last, Malformed):
+    if failed_at == ALWAYS or names.LAST_FAILURE_AT in dict(rotation.pool.invalid_values):
         return None
     # Another lane may have written last-failure-at. In that case, try the Event again for a while: its
     # fixed name prevents the failure from being counted twice.
@@ -466,7 +461,7 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     in_doubt = rotation.policy.parallelism > 1 and recent
     # After a crash before the Event, the NodePool's `last-failure-at` is missing or older than the
     # NodeClaim's `failed-at`.
-    reported = last is not None and last >= failed_at and not in_doubt
+    reported = last >= failed_at and not in_doubt
     # A failure that starts no pause leaves no trace on the NodePool, so it is always in doubt for a while.
     if reported if _pauses_pool(claim) else not recent:
         return None

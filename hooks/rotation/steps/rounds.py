@@ -7,12 +7,11 @@ from hooks.rotation.checks.may_move.rounds import forbids_old_instance_type, nex
 from hooks.rotation.checks.may_write.new_nodes import is_node_launched_for
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, Step
-from hooks.rotation.model.durations import add_clamped, format_timestamp
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.annotations import Changes, clear_delete_decision, record_attempt_end
-from hooks.rotation.successor.larger_node import launch_timeout
 
 
 def is_for_another_round_size(rotation: GovernedRotation, pod: Pod) -> bool:
@@ -30,8 +29,7 @@ def round_deadline(rotation: GovernedRotation) -> datetime | None:
         return None
     if is_for_another_round_size(rotation, pod):
         return None
-    created = pod.created if isinstance(pod.created, datetime) else rotation.now
-    return add_clamped(created, launch_timeout(rotation.policy, rotation.view.obs.all_claims))
+    return rotation.launch_deadline(pod)
 
 
 def record_round_size(rotation: GovernedRotation) -> Changes:

@@ -12,7 +12,7 @@ from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.state.annotations import Changes
-from hooks.rotation.successor.larger_node import TentativeSize, launch_timeout
+from hooks.rotation.successor.larger_node import TentativeSize
 
 _STARTUP_SHARE: Final = 0.75
 """The share of an attempt in which a new node must start. The rest is left for using an existing node."""
@@ -30,10 +30,8 @@ def spread_deadline(rotation: GovernedRotation) -> datetime | None:
     pod = rotation.view.pod
     if pod is None or not waits_for_spread(pod):
         return None
-    obs = rotation.view.obs
-    created = pod.created if isinstance(pod.created, datetime) else rotation.now
-    launched_by = add_clamped(created, launch_timeout(rotation.policy, obs.all_claims))
-    if not has_launched_node(obs, rotation.claim):
+    launched_by = rotation.launch_deadline(pod)
+    if not has_launched_node(rotation.view.obs, rotation.claim):
         return launched_by
     started_at = rotation.started_at or rotation.now
     started_by = add_clamped(started_at, rotation.policy.ready_timeout * _STARTUP_SHARE)

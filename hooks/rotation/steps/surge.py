@@ -20,6 +20,7 @@ from hooks.rotation.model.decision import (
     delay_until_next_sync,
 )
 from hooks.rotation.model.durations import (
+    NEVER,
     add_clamped,
     elapsed,
     format_go_duration,
@@ -104,7 +105,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     if reason is Reason.ON_HOLD and view.pool.hold is not None:
         detail = view.pool.hold.message
     reason, detail = explain_slow_surge(rotation, reason, detail, started_at)
-    frozen_until = view.pool.freeze if isinstance(view.pool.freeze, datetime) else None
+    frozen_until = view.pool.freeze
     resync_times = (
         _after_timeout(rotation, started_at),
         placeholder_creation_deadline(rotation),
@@ -331,7 +332,7 @@ def candidate_selected_line(
         ("mode", rotation.lane.mode.value),
         ("age", format_go_duration(elapsed(rotation.claim.created, rotation.now))),
     ]
-    if due is not None:
+    if due < NEVER:
         fields.append(("deadline", format_timestamp(due)))
     once = None if start_event is None else start_event.name
     return LogLine("candidate selected", tuple(fields), once=once)

@@ -103,12 +103,10 @@ def _unjoined_nodes(view: View, policy: Policy, trial: Trial | None) -> Halt | N
     if not unjoined:
         return None
     # Any machine can fail to boot once. Karpenter deletes it, so its failure shows only in what it has left.
-    changed = max(claim.drifted_at or ALWAYS for claim in old)
+    changed = max(claim.drifted_at for claim in old)
     ends = (view.pool.not_registering_since, *(claim.failed_at for claim in old))
     first = min(unjoined, key=lambda claim: (claim.created, claim.name))
-    has_failed_before = any(
-        isinstance(at, datetime) and changed < at <= first.created for at in ends
-    )
+    has_failed_before = any(changed < at <= first.created for at in ends)
     if len(unjoined) == 1 and not has_failed_before:
         return None
     # One blocked node can have a much older image, which nobody should be told to pin.

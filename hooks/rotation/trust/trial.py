@@ -38,7 +38,7 @@ from hooks.rotation.health.versions import version_hash
 from hooks.rotation.health.wider_failures import read_control_group
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, POLL_DELAY, Decision, Step, Upkeep
-from hooks.rotation.model.durations import ALWAYS, NEVER
+from hooks.rotation.model.durations import ALWAYS, NEVER, known
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
@@ -251,7 +251,7 @@ def _start_of_rollout(view: View, old: Sequence[Claim]) -> datetime:
     if not old:
         return NEVER
     # Karpenter takes minutes to notice a new image, which the nodes that it launches meanwhile have.
-    start = min(claim.drifted_at or claim.created for claim in old) - EARLY_DRIFT
+    start = min(known(claim.drifted_at) or claim.created for claim in old) - EARLY_DRIFT
     current = [claim for claim in view.obs.claims if claim.registered and not claim.drifted]
     before = {claim.revision for claim in current if claim.created < start}
     return NEVER if before and before.issuperset(claim.revision for claim in current) else start
@@ -296,7 +296,7 @@ def _failure_of_pods(view: View, trial: Trial, failures: Sequence[FailingPod]) -
     rotations = [each.rotation for each in witnesses if each.rotation is not None]
     # The Pods for which Karpenter has launched the nodes are older than those.
     created = [each.pod.created for each in witnesses] + [claim.created for claim in claims]
-    since = min((at for at in created if isinstance(at, datetime)), default=trial.since)
+    since = known(min(created)) or trial.since
     since = min((since, *(each.started for each in rotations)))
     failed = replace(trial, since=since, nodes=nodes, versions="")
     for claim in claims[:1]:

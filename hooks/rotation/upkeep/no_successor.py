@@ -43,4 +43,4 @@ def _is_stalled(view: View, reason: str) -> bool:
     # stop every node, also in the middle of a rollout.
     recently = view.now - _STANDSTILL if reason == Reason.NO_HEADROOM else ALWAYS
     overdue = (claim for claim in view.obs.claims if drift_deadline(policy, claim) <= view.now)
-    return any(max(claim.drifted_at or ALWAYS, recently) > pool.last_success for claim in overdue)
+    return any(max(claim.drifted_at, recently) > pool.last_success for claim in overdue)

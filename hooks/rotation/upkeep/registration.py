@@ -18,8 +18,6 @@ from hooks.rotation.model.observation import Observation
 def registers_again_since(pool: Pool, claims: Iterable[Claim]) -> datetime | None:
     """Return when NodeRegistrationHealthy turned False if a newer NodeClaim has registered, else None."""
     since = pool.not_registering_since
-    if not isinstance(since, datetime):
-        return None
     # Karpenter launches the next NodeClaim in the same second in which it gives up on the last one.
     return since if any(c.registered and c.created >= since for c in claims) else None
 

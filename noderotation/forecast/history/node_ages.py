@@ -15,7 +15,7 @@ from hooks.history.model import (
     RotationRecord,
     TrackedNode,
 )
-from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.durations import ZERO, known
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline
 from noderotation.forecast.history.archive import Archive, is_same_uid
@@ -167,7 +167,7 @@ def _from_claim(claim: Claim, tracked: NodeAge | None, now: datetime, *, governe
         name=claim.node_name,
         image_id=claim.revision.image or (tracked.node.image_id if tracked else ""),
         created_at=claim.created,
-        expires_at=deadline(claim),
+        expires_at=known(deadline(claim)),
     )
     blocked_by = None if tracked is None else tracked.blocked_by
     return NodeAge(

@@ -9,7 +9,7 @@ from hooks import names
 from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.protocol.manifests.nodepool_file import _FIELDS
 from hooks.rotation.disruption.budgets import budget_for
-from hooks.rotation.policy.consolidation import ALWAYS
+from hooks.rotation.policy.consolidation import ALWAYS_PAUSED
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.history import Recorder
 from tests.support.real.e2e.programs import OLDEST_KARPENTER
@@ -32,7 +32,11 @@ long = pytest.mark.skipif(
 )
 repairs = pytest.mark.skipif(OLDEST_KARPENTER, reason="Karpenter 1.0 has no node repair")
 ONE_NODE = Shape(stateful=0, stateless=1)
-ADVISED_BUDGETS = [{"nodes": "10%"}, {"nodes": "0", "reasons": ["Drifted"]}, budget_for(ALWAYS)]
+ADVISED_BUDGETS = [
+    {"nodes": "10%"},
+    {"nodes": "0", "reasons": ["Drifted"]},
+    budget_for(ALWAYS_PAUSED),
+]
 
 
 @pytest.fixture

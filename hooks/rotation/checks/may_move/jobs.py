@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.durations import add_clamped, format_timestamp
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped, format_timestamp
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import STARTING_REASONS, Pod
 from hooks.rotation.model.policy import Jobs
@@ -52,14 +52,13 @@ def _stays_with_its_node(pod: Pod) -> bool:
     return pod.is_daemon or pod.mirror or pod.surge_for is not None
 
 
-def cut_short_until(pod: Pod, claim: Claim) -> datetime | None:
-    """Return until when a drain would cut a Terminating Pod's own grace period short, or None."""
+def cut_short_until(pod: Pod, claim: Claim) -> datetime:
+    """Return until when a drain would cut a Terminating Pod's own grace period short, or ALWAYS."""
     grace = claim.termination_grace_period
-    end = pod.ends_by
-    if not isinstance(grace, timedelta) or not isinstance(end, datetime):
-        return None
+    if not isinstance(grace, timedelta) or pod.ends_by == NEVER:
+        return ALWAYS
     gone = pod.phase in FINISHED_PHASES or _stays_with_its_node(pod)
-    return None if gone else add_clamped(end, -grace)
+    return ALWAYS if gone else add_clamped(pod.ends_by, -grace)
 
 
 def awaited_pods(jobs: Jobs, pods: Iterable[Pod], now: datetime) -> list[Pod]:

@@ -11,10 +11,9 @@ from typing import Final, NamedTuple
 from hooks import names
 from hooks.rotation.health.controllers import read_health, workloads_of_pods
 from hooks.rotation.health.shortages import short_since
-from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
+from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped, known
 from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Autoscaler, Budget, Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
@@ -43,10 +42,9 @@ LASTING: Final = Outlook(ALWAYS)
 UNKNOWN: Final = Outlook(NEVER, "noderotation cannot tell whether the problem will last")
 
 
-def outlook_of_age(since: ParsedTime, doubt: str) -> Outlook:
+def outlook_of_age(since: datetime, doubt: str) -> Outlook:
     """Return the outlook of a blocker that has been there without a break since the given time."""
-    lasting_from = add_clamped(since, LASTING_AGE) if isinstance(since, datetime) else NEVER
-    return Outlook(lasting_from, doubt)
+    return Outlook(add_clamped(since, LASTING_AGE), doubt)
 
 
 def outlook_of_shortage(reader: Reader, workloads: Sequence[Workload]) -> Outlook:
@@ -58,8 +56,8 @@ def outlook_of_shortage(reader: Reader, workloads: Sequence[Workload]) -> Outloo
 def outlook_of_protection(pod: Pod, claim: Claim) -> Outlook:
     """Return the outlook of a long-running Pod's ``do-not-disrupt`` annotation."""
     forced = add_clamped(forced_by_karpenter(claim), -pod.grace)
-    known = pod.do_not_disrupt == names.TRUE or isinstance(pod.started, datetime)
-    if known and do_not_disrupt_blocker(pod, forced):
+    is_known = pod.do_not_disrupt == names.TRUE or pod.started < NEVER
+    if is_known and do_not_disrupt_blocker(pod, forced):
         return LASTING
     doubt = "the protection ends before Karpenter would delete the Pod"
     return Outlook(NEVER, doubt)
@@ -70,10 +68,10 @@ def outlook_of_job(policy: Policy, claim: Claim, started: datetime, now: datetim
     if drift_deadline(policy, claim) == NEVER or window_figures(policy.windows, now).continuous:
         return LASTING
     # The drift deadline can pass during an exclusion or a halt. The Pod still gets one window to finish in.
-    began = max(started, claim.drifted_at or ALWAYS)
+    began = max(started, claim.drifted_at)
     earlier = calendar_of(policy, began)
     lasting_from = earlier.window_over(earlier.first_open(began))
-    if deadline(claim) is not None:
+    if deadline(claim) < NEVER:
         last_window, _ = calendar_of(policy, now).last_window(last_start(policy, claim))
         lasting_from = min(lasting_from, last_window)
     return Outlook(lasting_from, "the Pod may finish")
@@ -82,13 +80,12 @@ def outlook_of_job(policy: Policy, claim: Claim, started: datetime, now: datetim
 def forced_by_karpenter(claim: Claim) -> datetime:
     """Return when the last Pod is stopped if Karpenter expires the node."""
     grace = duration_or_none(claim.termination_grace_period) or ZERO
-    return add_clamped(deadline(claim) or NEVER, grace)
+    return add_clamped(deadline(claim), grace)
 
 
 def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget]) -> Outlook:
     """Return the outlook of the PDB that refuses a Pod's eviction, or of the several PDBs that match it."""
-    times = (each.created for each in budgets if isinstance(each.created, datetime))
-    since = max(times, default=None) if len(budgets) > 1 else budgets[0].changed
+    since = max(each.created for each in budgets) if len(budgets) > 1 else budgets[0].changed
     if owner := next((each.owner for each in budgets if each.owner), ""):
         doubt = f"the PodDisruptionBudget's owner, {owner}, may change it"
         return outlook_of_age(since, doubt)
@@ -113,8 +110,7 @@ def _outlook_as_written(reader: Reader, budget: Budget) -> Outlook:
     if not budget.opens_with_more_pods:
         # Neither a recovery nor scaling opens such a PDB. The extra Pod of a rollout can open it for a
         # moment, so its condition may be younger than its settings.
-        times = (at for at in (changed, budget.written) if isinstance(at, datetime))
-        return _outlook_of_settings(budget, pods, min(times, default=None))
+        return _outlook_of_settings(budget, pods, min(changed, budget.written))
     for workload in workloads_of_pods(pods):
         health = read_health(reader, workload)
         if health.ready < health.size:
@@ -125,11 +121,11 @@ def _outlook_as_written(reader: Reader, budget: Budget) -> Outlook:
     return _outlook_of_settings(budget, pods, changed)
 
 
-def _outlook_of_settings(budget: Budget, pods: Sequence[Pod], closed: ParsedTime) -> Outlook:
+def _outlook_of_settings(budget: Budget, pods: Sequence[Pod], closed: datetime) -> Outlook:
     """Return the outlook of a PDB whose settings have forbidden all evictions since ``closed``."""
     # Anything can scale a workload, or create or edit a PDB, on a schedule.
-    births = (at for at in (budget.created, *(p.created for p in pods)) if isinstance(at, datetime))
-    if isinstance(closed, datetime) and closed - min(births, default=closed) > _INSTALLATION:
+    birth = min((budget.created, *(known(pod.created) or NEVER for pod in pods)))
+    if closed < NEVER and closed - birth > _INSTALLATION:
         doubt = "the workload's Pods could be evicted until recently"
         # Nothing shows whether a custom controller has scaled down, or has lost a Pod.
         is_complete = all(pod.has_builtin_controller for pod in pods)

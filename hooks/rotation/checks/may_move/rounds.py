@@ -14,6 +14,7 @@ from hooks import names
 from hooks.rotation.checks.may_move.detach import detachable_pods
 from hooks.rotation.checks.may_move.drain_blockers import describe_held_among
 from hooks.rotation.checks.may_move.resized_pods import with_template_sizes
+from hooks.rotation.model.durations import known
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
@@ -82,7 +83,7 @@ def _later_pods(
     if divisor <= 1:
         return frozenset()
     # The round must not change while it waits for its node, so the time is that of its start.
-    now = claim.started_at if isinstance(claim.started_at, datetime) else claim.created
+    now = known(claim.started_at) or claim.created
     movable = {pod.key for pod in pods_of_all_rounds(reader, Safety(), claim, now)}
     # The Pods that Karpenter drains leave at the very end, so the last round reserves their capacity.
     queue = sorted(

@@ -173,7 +173,7 @@ def _busy_since(candidate: Candidate, jobs: Jobs) -> datetime | None:
     if len(kept_away) < len(pods):
         # Pods that tolerate the taint can keep arriving, so they count like one Pod that never ends.
         return candidate.claim.created
-    return min(pod.started if isinstance(pod.started, datetime) else now for pod in pods)
+    return min(now, *(pod.started for pod in pods))
 
 
 def _stranded_pod(candidate: Candidate) -> str:

@@ -1,7 +1,5 @@
 """The start check for the permissions of the MoveFirst strategy."""
 
-from datetime import datetime
-
 from hooks.rotation.checks.may_start.candidate import PoolSituation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import NEVER
@@ -16,7 +14,7 @@ def move_is_permitted(situation: PoolSituation, claim: Claim) -> StartBlocker | 
     problem = situation.pool.move_problem
     if not situation.policy.move_first or not problem:
         return None
-    at = claim.started_at if isinstance(claim.started_at, datetime) else situation.now
+    at = min(claim.started_at, situation.now)
     overdue = drift_deadline(situation.policy, claim)
     if situation.timetable.is_in_last_window(claim, at) or at >= overdue:
         return None

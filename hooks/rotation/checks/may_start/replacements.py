@@ -11,7 +11,7 @@ from typing import Final
 
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import ALWAYS, add_clamped, known
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
@@ -69,7 +69,7 @@ def blocker_for_unscheduled(
     missing = (
         PendingReplacement(
             f"The rotation waits, because Pod {p.key} is not scheduled yet",
-            p.created if isinstance(p.created, datetime) else now,
+            known(p.created) or now,
         )
         for p in reschedulable_pods(sorted(pods, key=lambda pod: pod.key))
         if workloads_of((p,), ()) & workloads
@@ -94,13 +94,13 @@ def _missing_in_lane(obs: Observation, lane: Lane, policy: Policy) -> Iterator[P
     # Pods remain on that node, the rotation counts as ended.
     if lane.anchor is not None and lane.mode is not Mode.SURGE:
         old = (claim for claim in obs.claims if lane.is_waiting and claim.name == lane.anchor)
-        ended = next((claim.deleting_since for claim in old), None)
-        if ended is None:
+        ended = next((claim.deleting_since for claim in old), None) or ALWAYS
+        if ended == ALWAYS:
             yield PendingReplacement(
                 f"The next rotation waits until the rotation of NodeClaim {lane.anchor} has ended",
                 obs.now,
             )
-    if not isinstance(ended, datetime):
+    if ended == ALWAYS:
         return
     began = add_clamped(ended, -max_rotation_time(policy, pool.termination_grace_period))
     settled = add_clamped(ended, _REPLACEMENT_DELAY)

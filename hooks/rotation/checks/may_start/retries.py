@@ -5,10 +5,9 @@ from datetime import datetime
 from hooks import names
 from hooks.rotation.checks.may_start.candidate import Candidate, PoolSituation
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.durations import NEVER, format_timestamp
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodes import Claim, ClaimState
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.verdicts import Cause
@@ -36,9 +35,10 @@ def returns_allow_rotations(situation: PoolSituation) -> StartBlocker | None:
 def node_may_be_tried_again(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
     """Return a blocker until the node's next attempt, as far as that is known without its Pods, else None."""
     # An invalid `failed-at` annotation blocks the NodeClaim until the user fixes the annotation.
-    if claim.state is ClaimState.FAILED and isinstance(claim.failed_at, Malformed):
+    invalid = dict(claim.invalid_values).get(names.FAILED_AT)
+    if claim.state is ClaimState.FAILED and invalid is not None:
         detail = (
-            f"The annotation {names.FAILED_AT} has the invalid value {claim.failed_at.text[:64]!r}."
+            f"The annotation {names.FAILED_AT} has the invalid value {invalid[:64]!r}."
             " Remove the annotation to allow the next attempt"
         )
         return StartBlocker(Reason.BACKING_OFF, detail=detail, skip=SkipReason.IN_BACKOFF)
@@ -82,9 +82,7 @@ def _returns_of_workloads(candidate: Candidate) -> list[list[Return]]:
 def _is_over(wait: Wait, claim: Claim, now: datetime) -> bool:
     # An attempt that began only to look for a newer revision must not turn into a move as its window closes.
     is_looking = wait.points_to is Cause.REVISION and claim.state is ClaimState.PENDING
-    if is_looking and isinstance(claim.started_at, datetime):
-        return claim.started_at >= wait.until
-    return now >= wait.until
+    return (min(claim.started_at, now) if is_looking else now) >= wait.until
 
 
 def _blocker(situation: PoolSituation, claim: Claim, wait: Wait) -> StartBlocker | None:
@@ -92,7 +90,7 @@ def _blocker(situation: PoolSituation, claim: Claim, wait: Wait) -> StartBlocker
         return None
     opens = situation.timetable.calendar.first_open(wait.until)
     outlook = "No maintenance window is left for another attempt"
-    if opens < (deadline(claim) or NEVER):
+    if opens < deadline(claim):
         outlook = f"The next attempt can start at {format_timestamp(opens)}"
     detail = f"{describe_next_attempt(wait)} {outlook}"
     if wait.scope is Scope.ATTEMPT:

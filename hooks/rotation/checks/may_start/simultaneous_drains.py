@@ -15,7 +15,6 @@ from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.records import Workload
 
 HEAD_START: Final = timedelta(seconds=3)
@@ -23,13 +22,13 @@ MAX_WAIT: Final = timedelta(seconds=15)
 """How long a lane waits at most, however many other drains begin."""
 
 
-def end_of_head_start(situation: Situation, ready_since: ParsedTime) -> datetime | None:
+def end_of_head_start(situation: Situation, ready_since: datetime) -> datetime | None:
     """Return until when the lane keeps its successor from the Pods that another lane is placing, or None.
 
     ``ready_since`` is the time since which the lane could have evicted Pods itself.
     """
     now = situation.now
-    if not isinstance(ready_since, datetime) or abs(now - ready_since) >= MAX_WAIT:
+    if abs(now - ready_since) >= MAX_WAIT:
         return None
     ends = (_end_of_own_head_start(other, now) for other in situation.running)
     return max((end for end in ends if end > now), default=None)

@@ -119,7 +119,7 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
         for other in surges
         if other.lane.successor_size and may_take_each_others_node(other.lane.successor_size, size)
         # A surge that is taking unusually long may get no node at all, so it is not waited for.
-        if not (isinstance(at := other.claim.started_at, datetime) and now - at > usual)
+        if now - other.claim.started_at <= usual
     ]
     if not rivals:
         return None

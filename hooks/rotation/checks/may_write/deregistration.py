@@ -13,7 +13,6 @@ from hooks import names
 from hooks.rotation.checks.may_write.pre_pull import current_pull
 from hooks.rotation.model.durations import (
     MAX_CLOCK_SKEW,
-    NEVER,
     SECOND,
     ZERO,
     add_clamped,
@@ -64,7 +63,7 @@ def plan_deregistration(
         return Deregistration(skipped=expires)
     # The limit ends an attempt whose label keeps being removed, or whose Service never gets another target.
     limit = attempt_time_limit(policy, claim, None) + policy.deregistration_delay
-    late = isinstance(claim.started_at, datetime) and now - claim.started_at > limit
+    late = now - claim.started_at > limit
     if late and since is None and node.deregistered_at is not None:
         why = f"it lost the label {names.EXCLUDE_FROM_LOAD_BALANCERS}, and the attempt has no time left"
         return Deregistration(skipped=why)
@@ -83,17 +82,16 @@ def deregistered_since(claim: Claim, node: Node | None, now: datetime) -> dateti
     if node is None or not node.excluded:
         return None
     at = node.deregistered_at
-    started = claim.started_at
-    if not isinstance(at, datetime) or not isinstance(started, datetime):
+    if not isinstance(at, datetime):
         return None
-    return at if started <= at <= now + MAX_CLOCK_SKEW else None
+    return at if claim.started_at <= at <= now + MAX_CLOCK_SKEW else None
 
 
 def wait_ends_at(policy: Policy, claim: Claim, began: datetime) -> datetime:
     """Return when a wait that ``began`` then is over. The wait never makes the node expire."""
     # The annotation has whole seconds, so one more second makes up for the rounding.
     end = add_clamped(began, policy.deregistration_delay + SECOND)
-    return min(end, latest_optional_wait(policy, claim) or NEVER)
+    return min(end, latest_optional_wait(policy, claim))
 
 
 def attempt_time_limit(policy: Policy, claim: Claim, node: Node | None) -> timedelta:
@@ -187,8 +185,7 @@ def _expects_another_target(
         return True
     has_pods = bool(service.selector.match_labels)
     return any(
-        pod.deleting
-        or (isinstance(at := pod.ready_since or pod.created, datetime) and at > recently)
+        pod.deleting or pod.last_change > recently
         for pod in (reader.active_pods(service.namespace, service.selector) if has_pods else ())
         if pod.node_name not in hosts
     )

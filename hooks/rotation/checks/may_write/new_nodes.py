@@ -108,7 +108,7 @@ def _minutes_needed(reader: Reader, old: Claim, new: Claim, timeout: timedelta) 
     node = reader.node(new.node_name) if new.node_name else None
     # Karpenter gives a node as long to join as the default limit.
     boot = max(timeout, DEFAULT_POLICY.ready_timeout)
-    if node is not None and node.ready and isinstance(node.ready_since, datetime):
+    if node is not None and node.ready and node.ready_since is not None:
         boot = elapsed(new.created, node.ready_since)
     daemons = (pod for pod in reader.pods_on(old.node_name) if pod.is_daemon)
     slowest = max(map(time_needed_to_start, daemons), default=ZERO)
@@ -197,7 +197,7 @@ def _describe_stuck_placeholder(obs: Observation, reader: Reader, node: Node) ->
                 if event.is_warning and event.reason != "FailedScheduling"
             )
     # Every Pod is in ContainerCreating for a moment, also if its node was slow to start.
-    is_new = isinstance(node.ready_since, datetime) and obs.now - node.ready_since < _TIME_TO_START
+    is_new = node.ready_since is not None and obs.now - node.ready_since < _TIME_TO_START
     if is_new and causes[-1] == "ContainerCreating":
         return ""
     return causes[-1] and (

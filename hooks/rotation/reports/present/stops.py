@@ -8,6 +8,7 @@ from hooks.rotation.checks.may_start.pool_checks import SUSPEND_SETTING
 from hooks.rotation.context import View
 from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.blockers import HeldBy
+from hooks.rotation.model.durations import known
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.present import Action, NextStep
@@ -114,7 +115,7 @@ def describe_failures(view: View, halt: Halt | None) -> Iterator[str]:
     if returns_against_the_revision(view.pool.returns):
         sentences.append("The rollout waits.")
     sentences.append("Do not delete the old node.")
-    if expiry := min(filter(None, map(deadline, kept)), default=None):
+    if expiry := known(min(map(deadline, kept))):
         sentences.append(f"Karpenter expires it on {format_time(expiry)}.")
     yield " ".join(sentences)
 

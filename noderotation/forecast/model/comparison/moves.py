@@ -86,7 +86,7 @@ def moves_of(
             continue
         started = replica.pod.started if before is None else before.back
         budget_returns = returns[replica.budgets[0].name] if replica.budgets else []
-        evictable = _protection_end(replica, drain, started)
+        evictable = _protection_end(replica, drain, started or NEVER)
         allowed = evictable and _pdb_opening(replica, drain, evictable, budget_returns)
         if moved := _moved_first(replica, replicas, drain, protection):
             move = moved
@@ -174,12 +174,12 @@ def _replacement_ready(
     return min(returns, default=at)
 
 
-def _protection_end(replica: Replica, drain: Drain, started: object) -> datetime | None:
+def _protection_end(replica: Replica, drain: Drain, started: datetime) -> datetime | None:
     """Return when ``do-not-disrupt`` lets the drain evict the Pod, or None if it never does."""
     if replica.pod.do_not_disrupt == names.TRUE:
         return None
     period = protection_period(replica.pod)
-    if period is None or not isinstance(started, datetime):
+    if period is None or started == NEVER:
         return drain.start
     return max(drain.start, add_clamped(started, period))
 

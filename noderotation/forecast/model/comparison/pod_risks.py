@@ -9,7 +9,7 @@ from hooks import names
 from hooks.rotation.checks.may_move.drain_blockers import pods_to_drain
 from hooks.rotation.checks.may_move.jobs import cannot_start, is_awaited
 from hooks.rotation.health.groups import peers_of
-from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.durations import NEVER, format_human_duration
 from hooks.rotation.model.moves import MovingWorkload, Stake
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
@@ -221,7 +221,7 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
         for claim in fleet.claims.values()
         if claim.pool in comparison.expected.pools
         and not claim.deleting
-        and (claim.name in drained or deadline(claim))
+        and (claim.name in drained or deadline(claim) < NEVER)
     }
     moved = _pods_moved_first(plan, comparison)
     risks = [risk for claim in claims.values() for risk in _grace_risks(fleet, claim, moved)]

@@ -5,11 +5,11 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from hooks.rotation.checks.may_write.deregistration import deregistered_since
+from hooks.rotation.model.durations import known
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.reasons import Reason
 
 
@@ -98,7 +98,7 @@ def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
             else lane.is_rotating(claim.name, claim.uid)
         ):
             deleted = deleted or _decided_deletion(lane, claim, obs.now)
-            start = min(_time_or(claim.started_at, deleted or obs.now), obs.now)
+            start = min(known(claim.started_at) or deleted or obs.now, obs.now)
             node = next((each for each in obs.nodes if each.name == claim.node_name), None)
             since = deregistered_since(claim, node, obs.now)
             rotations.append(ActiveRotation(claim, lane, start, deleted, None, since))
@@ -112,7 +112,7 @@ def _decided_deletion(lane: Lane, claim: Claim, now: datetime) -> datetime | Non
     if lane.moves_first:
         # The decision is recorded before the move, which can still stop or go back.
         return now if claim.state is ClaimState.DRAINING else None
-    return _time_or(lane.draining_at, now)
+    return known(lane.draining_at) or now
 
 
 def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Iterator[ActiveRotation]:
@@ -140,8 +140,3 @@ def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Itera
             ]
         taken.update(claim.name for claim in matches[:1])
         yield replace(rotation, successor=matches[0]) if matches else rotation
-
-
-def _time_or(stamp: ParsedTime, default: datetime) -> datetime:
-    """Return the timestamp, or ``default`` if the timestamp is missing or invalid."""
-    return stamp if isinstance(stamp, datetime) else default

@@ -13,7 +13,7 @@ from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_write.deregistration import wait_ends_at
 from hooks.rotation.checks.may_write.guards import cancellation
 from hooks.rotation.checks.may_write.pre_pull import current_pull, fatal_pull
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import add_clamped, known
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.observation import Observation
@@ -57,7 +57,7 @@ class AttemptPredictor:
         self._assumptions = assumed
         # No predicted end is earlier than the start of the forecast, even for an overdue attempt.
         self._forecast_start = obs.now
-        self._freeze_end = obs.pool.freeze if isinstance(obs.pool.freeze, datetime) else obs.now
+        self._freeze_end = known(obs.pool.freeze) or obs.now
         self._obs = obs
         self._random = Random(f"{assumed.seed} {obs.pool.name}")
 
@@ -175,12 +175,9 @@ class AttemptPredictor:
         if self._policy.pre_pull is None:
             return ready_at
         end = ready_at + expected_pre_pull_time(self._policy)
-        latest = (
-            None
-            if self._policy.pre_pull.required
-            else latest_optional_wait(self._policy, node.claim)
-        )
-        return end if latest is None else max(min(end, latest), ready_at)
+        if self._policy.pre_pull.required:
+            return end
+        return max(min(end, latest_optional_wait(self._policy, node.claim)), ready_at)
 
     def _deregistered_at(self, node: SimulatedNode, began: datetime) -> datetime:
         """Return when a wait for the load balancers that ``began`` then ends, if the policy has one."""

@@ -13,7 +13,7 @@ from heapq import heapreplace
 from hooks.rotation.checks.may_move.hazards import find_hazards
 from hooks.rotation.checks.may_move.jobs import awaited_pods, is_awaited
 from hooks.rotation.checks.may_start.closing import can_add_nodes
-from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped, known
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.model.reasons import Reason
@@ -66,8 +66,7 @@ class ClosingPredictor:
         self._now = obs.now
         self._lead = jobs.close_before
         self._can_close = can_add_nodes(obs.pool)
-        freeze = obs.pool.freeze
-        begin = max(obs.now, freeze) if isinstance(freeze, datetime) else obs.now
+        begin = max(obs.now, known(obs.pool.freeze) or obs.now)
         # A heap of the times from which each place is free.
         self._places = [begin] * min(max_closed_nodes(jobs, len(obs.claims)), len(obs.claims) + 1)
         # A move closes Nodes only for minutes, and not for their Jobs.

@@ -73,7 +73,7 @@ class AheadPredictor:
     def record_start(self, node: SimulatedNode, now: datetime) -> None:
         """Record that an attempt to rotate the node has started."""
         records = node.trigger == "Ahead" and self.plan.until is not None
-        self._until = self.plan.until if records else self._until
+        self._until = (self.plan.until if records else None) or self._until
         if records or node.rotation is None or self._turns.get(node.claim.name) != now:
             self._surprises += 1
         if self._surprises > self._tolerated_surprises():

@@ -18,7 +18,7 @@ from hooks.rotation.checks.may_move.budgets import (
 )
 from hooks.rotation.checks.may_move.drain_blockers import describe_blocking_pods, pods_to_drain
 from hooks.rotation.checks.may_move.jobs import is_expected_to_finish
-from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped, known
 from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -121,7 +121,7 @@ class Evictions:
         pods = () if pdb.selector is None else self._fleet.pods_in(pdb.namespace, pdb.selector)
         starting = (pod.created for pod in pods if not pod.ready)
         return any(pod.deleting for pod in pods) or any(
-            isinstance(at, datetime) and self._now - at < STILL_STARTING for at in starting
+            self._now - at < STILL_STARTING for at in starting
         )
 
     def _opens_in_drain(self, pdbs: list[Budget], pod: Pod, safety: Safety) -> bool:
@@ -190,5 +190,5 @@ def _forced_end(claim: Claim, start: datetime) -> datetime:
 
 def _protection_end(pod: Pod, now: datetime) -> datetime:
     period = protection_period(pod)
-    started = pod.started if isinstance(pod.started, datetime) else now
+    started = known(pod.started) or now
     return NEVER if period is None else add_clamped(started, period)

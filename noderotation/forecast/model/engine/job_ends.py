@@ -49,7 +49,7 @@ def expected_end(fleet: Fleet, pod: Pod, now: datetime, rest: timedelta | None) 
 
 def seems_endless(fleet: Fleet, pod: Pod, now: datetime) -> bool:
     """Return whether the Pod has no time limit, and has run for as long as a streaming worker does."""
-    if not isinstance(pod.started, datetime) or latest_end(fleet, pod) is not None:
+    if latest_end(fleet, pod) is not None:
         return False
     age = now - pod.started
     if age < (protection_period(pod) or ZERO):
@@ -59,7 +59,7 @@ def seems_endless(fleet: Fleet, pod: Pod, now: datetime) -> bool:
 
 def may_be_endless(pod: Pod, now: datetime) -> bool:
     """Return whether an awaited Pod may be a service. Only the young Pod of a Job is trusted to finish."""
-    is_old = isinstance(pod.started, datetime) and now - pod.started > _ENDLESS_POD_AGE
+    is_old = now - pod.started > _ENDLESS_POD_AGE
     return is_old or pod.controller_kind != "Job"
 
 
@@ -67,7 +67,7 @@ def _finite_end(fleet: Fleet, pod: Pod, now: datetime, rest: timedelta | None) -
     limit = latest_end(fleet, pod)
     period = protection_period(pod)
     if rest is None and limit is None:
-        age = now - pod.started if isinstance(pod.started, datetime) else ZERO
+        age = now - min(pod.started, now)
         rest = period - age if period and period > age else max(age, SHORTEST_REST)
     ends = filter(None, (limit, None if rest is None else add_clamped(now, rest)))
     return max(min(ends), now + timedelta(seconds=1))
@@ -84,8 +84,7 @@ def longest_protected_job(
         pod for c in obs.claims for pod in awaited_pods(Jobs(), fleet.pods_on(c.node_name), obs.now)
     )
     durations = (
-        _finite_end(fleet, pod, obs.now, rest)
-        - (min(pod.started, obs.now) if isinstance(pod.started, datetime) else obs.now)
+        _finite_end(fleet, pod, obs.now, rest) - min(pod.started, obs.now)
         for pod in pods
         if pod.do_not_disrupt
     )

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import NamedTuple
 
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import NEVER, known
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.successor.pod_requests import effective_requests
 
@@ -21,7 +21,7 @@ type PodRank = tuple[float, float, datetime, str]
 def rank_of(pod: Pod) -> PodRank:
     """Return the key by which Karpenter sorts the Pods that it schedules."""
     requests = effective_requests(pod)
-    created = pod.created if isinstance(pod.created, datetime) else NEVER
+    created = known(pod.created) or NEVER
     return -float(requests.get("cpu", 0)), -float(requests.get("memory", 0)), created, pod.uid
 
 

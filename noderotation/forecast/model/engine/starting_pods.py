@@ -49,7 +49,7 @@ def _is_starting(pod: Pod, now: datetime) -> bool:
         return False
     if not pod.controller_kind or pod.runs_to_completion or pod.is_daemon or pod.surge_for:
         return False
-    if not isinstance(pod.created, datetime) or now - pod.created >= STILL_STARTING:
+    if now - pod.created >= STILL_STARTING:
         return False
     return judge(pod, now, Terms(STILL_STARTING)).state is State.STARTING
 

@@ -11,6 +11,7 @@ from datetime import datetime
 from functools import partial
 from typing import Final
 
+from hooks.rotation.model.durations import known
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline
@@ -29,7 +30,7 @@ _UNREPORTED_GENERATIONS: Final = 100
 def unrotated_nodes(fleet: Fleet, pool: str) -> list[SimulatedNode]:
     """Return a simulated node for each NodeClaim of the NodePool that is not being removed."""
     claims = (claim for claim in fleet.claims_of(pool) if not is_disrupted(fleet, claim))
-    return [SimulatedNode(c, c.name, deadline(c), node_name=c.node_name) for c in claims]
+    return [SimulatedNode(c, c.name, known(deadline(c)), node_name=c.node_name) for c in claims]
 
 
 def add_pausing_pools(

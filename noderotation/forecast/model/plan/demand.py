@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from hooks.rotation.model.durations import known
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
@@ -57,7 +58,7 @@ def demand_per_window(
         timedelta(seconds=1),
     )
     exclusions = merge_exclusions(policy.exclusions)
-    freeze_end = pool.freeze if isinstance(pool.freeze, datetime) else now
+    freeze_end = known(pool.freeze) or now
     # Each result covers one occurrence of a window, from opening to closing. If the maintenance windows
     # never close, each day counts as one occurrence.
     for window in split_long_occurrences(occurrences(policy.windows, now, until)):

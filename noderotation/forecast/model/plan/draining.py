@@ -10,7 +10,7 @@ from hooks.rotation.checks.may_move.drain_blockers import (
     join_first,
     pods_to_drain,
 )
-from hooks.rotation.model.durations import elapsed
+from hooks.rotation.model.durations import NEVER, elapsed
 from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod
@@ -80,7 +80,7 @@ def _examine(fleet: Fleet, claim: Claim, now: datetime) -> DrainingNode:
     blockers = describe_blocking_pods(pods, budgets, now)
     duration = elapsed(claim.deleting_since or now, now)
     # A drain that waits only for protected Jobs or for a slow shutdown ends by itself.
-    is_stopping = any(isinstance(pod.ends_by, datetime) and pod.ends_by > now for pod in pods)
+    is_stopping = any(now < pod.ends_by < NEVER for pod in pods)
     only_waits = not guards and (is_stopping or bool(blockers))
     is_endless = claim.termination_grace_period is None and bool(
         describe_unevictable_pods(fleet, lasting, budgets)

@@ -9,7 +9,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import NamedTuple
 
-from hooks.rotation.model.durations import ALWAYS, NEVER
+from hooks.rotation.model.durations import ALWAYS, known
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
@@ -76,7 +76,7 @@ class FailedNode:
     @property
     def first_expiry(self) -> datetime:
         """When the first affected node expires if the attempts keep failing, or NEVER."""
-        return min(deadline(claim) or NEVER for claim in self.affected)
+        return min(deadline(claim) for claim in self.affected)
 
 
 def find_failed_nodes(
@@ -192,7 +192,7 @@ def _with_kept_node(failure: Failure, pool: Pool, claim: Claim) -> Failure:
 
 
 def _last_rollback(pool: Pool, claim: Claim) -> Failure:
-    at = claim.failed_at if isinstance(claim.failed_at, datetime) else None
+    at = known(claim.failed_at)
     if claim.failure_cause:
         kind = FailureKind.MOVE_STOPPED if claim.moved_in_vain else FailureKind.ROTATION_FAILED
         return Failure(kind, at, with_period(claim.failure_cause), is_abort=claim.was_aborted)

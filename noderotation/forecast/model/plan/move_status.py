@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import NEVER, known
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -95,7 +95,7 @@ class ReturnedNode:
 def describe_expiry(claim: Claim) -> str:
     """Return a sentence that says how much time is left to fix the cause of a return."""
     expiry = deadline(claim)
-    if expiry is None:
+    if expiry == NEVER:
         return f"Node {claim.node_name} never expires."
     return f"Karpenter expires Node {claim.node_name} on {local(expiry, UTC)}."
 
@@ -122,5 +122,5 @@ def returned_nodes_of(
         wait = timetable.next_attempt(claim, of_workloads)
         opens = timetable.calendar.first_open(max(now, wait.until))
         expiry = deadline(claim)
-        next_attempt = opens if opens < (expiry or NEVER) else None
-        yield ReturnedNode(claim, own[-1], len(own), expiry, next_attempt)
+        next_attempt = opens if opens < expiry else None
+        yield ReturnedNode(claim, own[-1], len(own), known(expiry), next_attempt)

@@ -12,7 +12,7 @@ from datetime import datetime
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.model.durations import ALWAYS, format_manifest_duration
 from hooks.rotation.model.lane import MAX_LANES
 from hooks.rotation.model.policy import Policy, Safety
 from noderotation.forecast.model.engine.fleet import Fleet
@@ -161,9 +161,9 @@ def _ladders(
     for policy in filter(None, dict.fromkeys(state.governance.policy for state in behind)):
         size = max(len(state.lives) for state in states if state.governance.policy == policy)
         yield from _policy_ladders(policy.for_nodes(size), now, by)
-    for pool in (state.obs.pool for state in behind if state.obs.pool.freeze is not None):
+    for pool in (state.obs.pool for state in behind if state.obs.pool.freeze > ALWAYS):
         description = "end the pause with `noderotation pause POOL --cancel`"
-        yield [Change("NodePool", pool.name, description, {"freeze": None})]
+        yield [Change("NodePool", pool.name, description, {"freeze": ALWAYS})]
 
 
 def _policy_ladders(policy: Policy, now: datetime, by: datetime) -> Iterator[list[Change]]:

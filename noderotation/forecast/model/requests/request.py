@@ -77,9 +77,7 @@ class Request:
 
     def cutoff_of(self, pool: Pool) -> datetime:
         """Return the NodePool's new ``due-before`` time, which never shrinks an earlier request."""
-        earlier = pool.due_before
-        cutoff = self.cutoffs[pool.name]
-        return max(earlier, cutoff) if isinstance(earlier, datetime) else cutoff
+        return max(pool.due_before, self.cutoffs[pool.name])
 
     def with_now(self, since: datetime, until: datetime) -> Request:
         """Return the request with a window of its own between the two times."""
@@ -134,7 +132,7 @@ def build_request(selectors: Selectors, fleet: Fleet, now: datetime) -> Request:
         f" {format_timestamp(earlier)} still applies. To withdraw it, run"
         f" `noderotation rotate {name} --cancel`."
         for name, cutoff in cutoffs.items()
-        if isinstance(earlier := fleet.node_pools[name].due_before, datetime) and earlier > cutoff
+        if (earlier := fleet.node_pools[name].due_before) > cutoff
     ]
     if selectors.images and (unknown := [c.name for c in scope if not c.revision.image]):
         notes.append(

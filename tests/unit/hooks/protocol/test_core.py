@@ -7,8 +7,8 @@ import pytest
 from hooks import names
 from hooks.protocol.core import parse_node, parse_pdb, parse_pod
 from hooks.protocol.errors import ShapeError
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Node, Taint
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Budget, Container, Pod
 from hooks.rotation.model.selectors import Requirement, Selector
 
@@ -350,10 +350,10 @@ def test_a_placeholder_may_say_by_its_label_alone_whose_it_is() -> None:
     assert parse_pod({"metadata": metadata}).surge_for == "the-full-name"
 
 
-def test_unreadable_times_of_a_pod_are_kept_apart() -> None:
+def test_unreadable_times_of_a_pod_never_come() -> None:
     value = {"metadata": {"name": "p", "deletionTimestamp": "x"}, "status": {"startTime": ""}}
     pod = parse_pod(value)
-    assert (pod.deleting, pod.ends_by, pod.started) == (True, Malformed("x"), Malformed(""))
+    assert (pod.deleting, pod.ends_by, pod.started) == (True, NEVER, NEVER)
 
 
 def test_a_whole_budget() -> None:

@@ -8,6 +8,7 @@ import pytest
 from hooks import names
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, PER_LANE_KEYS, Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Taint
@@ -151,9 +152,11 @@ def test_nothing_allocatable_is_not_the_same_as_unknown() -> None:
         (names.RETRY_COUNT, "", "retry_count", Malformed("")),
         (names.RETRY_COUNT, "\u0663", "retry_count", Malformed("\u0663")),
         (names.RETRY_COUNT, "9" * 5000, "retry_count", Malformed("9" * 5000)),
-        (names.STARTED_AT, "soon", "started_at", Malformed("soon")),
-        (names.STARTED_AT, "", "started_at", Malformed("")),
-        (names.FAILED_AT, "2026-02-30T00:00:00Z", "failed_at", Malformed("2026-02-30T00:00:00Z")),
+        (names.STARTED_AT, "soon", "started_at", NEVER),
+        (names.STARTED_AT, "", "started_at", NEVER),
+        (names.FAILED_AT, "2026-02-30T00:00:00Z", "failed_at", ALWAYS),
+        (names.FAILED_AT, "soon", "invalid_values", ((names.FAILED_AT, "soon"),)),
+        (names.STATE, "Pending", "invalid_values", ((names.STATE, "Pending"),)),
         (names.SURGE_CLAIM, "", "surge_claim", None),
         (names.DUE, "true", "due_requested", True),
         (names.DUE, "True", "due_requested", False),
@@ -376,9 +379,9 @@ def test_a_pool_that_is_deleted() -> None:
         (names.ROTATION_MODE, "Forceful-Fallback", "mode", Mode.SURGE),
         (names.ABORT, "", "abort", None),
         (names.SURGE_WAIT, "", "surge_wait", None),
-        (names.FREEZE, "", "freeze", Malformed("")),
-        (names.FREEZE, "true", "freeze", Malformed("true")),
-        (names.DUE_BEFORE, "now", "due_before", Malformed("now")),
+        (names.FREEZE, "", "freeze", NEVER),
+        (names.FREEZE, "true", "freeze", NEVER),
+        (names.DUE_BEFORE, "now", "due_before", ALWAYS),
     ],
 )
 def test_an_annotation_of_a_pool(key: str, text: str, field: str, value: object) -> None:

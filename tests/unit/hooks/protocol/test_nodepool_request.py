@@ -1,6 +1,5 @@
 import copy
 import json
-from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction
 from typing import Any
@@ -14,7 +13,6 @@ from hooks.rotation.model.codes import Finding, ObjectCode, fatal
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Container
 from hooks.rotation.model.policy import InvalidPolicy, Policy, Safety, Window
 from hooks.rotation.model.records import Revision
@@ -420,21 +418,20 @@ UNREADABLE = [
 
 @pytest.mark.parametrize("text", UNREADABLE)
 @pytest.mark.parametrize(
-    ("key", "of"),
+    "key",
     [
-        (names.FREEZE, lambda pool: pool.freeze),
-        (names.LAST_ROTATION_AT, lambda pool: pool.lanes[0].last_rotation_at),
-        (names.LAST_FAILURE_AT, lambda pool: pool.last_failure_at),
-        (names.DRAINING_AT, lambda pool: pool.lanes[0].draining_at),
-        (names.DUE_BEFORE, lambda pool: pool.due_before),
+        names.FREEZE,
+        names.LAST_ROTATION_AT,
+        names.LAST_FAILURE_AT,
+        names.DRAINING_AT,
+        names.DUE_BEFORE,
     ],
 )
-def test_an_unreadable_time_on_the_pool_is_a_value(
-    key: str, of: Callable[[Pool], object], text: str
-) -> None:
+def test_an_unreadable_time_on_the_pool_is_listed(key: str, text: str) -> None:
     request = draining()
     request["object"]["metadata"]["annotations"][key] = text
-    assert of(parse_sync(body(request)).pool) == Malformed(text)
+    pool = parse_sync(body(request)).pool
+    assert pool.invalid_values + pool.lanes[0].invalid_values == ((key, text),)
 
 
 def wrong(field: str, says: str = "is required, but is missing.") -> Finding:

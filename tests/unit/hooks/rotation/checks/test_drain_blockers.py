@@ -15,8 +15,8 @@ from hooks.rotation.checks.may_move.drain_blockers import (
     termination_progress,
     why_drain_cannot_finish,
 )
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.selectors import Requirement, Selector
@@ -116,11 +116,10 @@ def test_a_pod_with_several_budgets_can_not_be_evicted_whatever_they_allow() -> 
         ("29m", WEB.started, ""),
         ("87600h", WEB.started, f"{KEPT} until 2036-11-26T19:30:00Z"),
         # Without a readable start Karpenter leaves the Pod alone.
-        ("5m", None, f"{KEPT} for 5m from the Pod's start"),
-        ("5m", Malformed("then"), f"{KEPT} for 5m from the Pod's start"),
+        ("5m", NEVER, f"{KEPT} for 5m from the Pod's start"),
     ],
 )
-def test_do_not_disrupt(text: str | None, started: datetime | None, hold: str) -> None:
+def test_do_not_disrupt(text: str | None, started: datetime, hold: str) -> None:
     pod = replace(WEB, do_not_disrupt=text, started=started)
     assert describe_blocking_pods((pod,), (), NOW) == ((f"shop/web-1 ({hold})",) if hold else ())
 
@@ -139,12 +138,11 @@ def test_all_that_holds_a_pod_is_told() -> None:
         (NOW - MINUTE - timedelta(seconds=1), ()),
         (NOW, ()),
         (NOW + MINUTE, ()),
-        (None, ()),
-        (Malformed("soon"), ()),
+        (NEVER, ()),
     ],
 )
 def test_a_terminating_pod_is_held_by_nothing_but_itself(
-    ends_by: datetime | None, held: tuple[str, ...]
+    ends_by: datetime, held: tuple[str, ...]
 ) -> None:
     pod = replace(WEB, deleting=True, ends_by=ends_by, do_not_disrupt="true")
     assert describe_blocking_pods((pod,), (HELD,), NOW) == held

@@ -17,10 +17,11 @@ from hooks.rotation.checks.may_write.guards import (
     may_delete_without_successor,
     surge_ready,
 )
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
-from hooks.rotation.model.parsed import Malformed, ParsedTime
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import DEFAULT_POLICY, Exclusion
 from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
@@ -47,14 +48,14 @@ LATER = NOW + timedelta(hours=1)
 
 
 @pytest.mark.parametrize(("freeze", "frozen"), [
-    (None, False),
+    (ALWAYS, False),
     (NOW, False),
     (NOW + timedelta(microseconds=1), True),
     (NOW - timedelta(days=1), False),
-    (Malformed("soon"), True),
+    (NEVER, True),
 ])  # fmt: skip
 def test_a_freeze_holds_until_its_time_and_an_unreadable_one_for_good(
-    freeze: ParsedTime, frozen: bool
+    freeze: datetime, frozen: bool
 ) -> None:
     assert replace(POOL, freeze=freeze).is_frozen(NOW) is frozen
 
@@ -62,11 +63,10 @@ def test_a_freeze_holds_until_its_time_and_an_unreadable_one_for_good(
 @pytest.mark.parametrize(("started", "overdue"), [
     (NOW - POLICY.ready_timeout, False),
     (NOW - POLICY.ready_timeout - timedelta(microseconds=1), True),
-    (None, False),
-    (Malformed("x"), False),
+    (NEVER, False),
 ])  # fmt: skip
 def test_an_attempt_is_overdue_when_it_is_older_than_ready_timeout(
-    started: ParsedTime, overdue: bool
+    started: datetime, overdue: bool
 ) -> None:
     assert is_overdue(POLICY, started, NOW) is overdue
 
@@ -265,12 +265,12 @@ STRAY = replace(TAKEN, anchored=False)
     (TAKEN, POOL, replace(OLD, deleting_since=NOW), Reason.CLAIM_DELETING),
     (TAKEN, POOL, replace(OLD, state=ClaimState.PENDING), Reason.STATE_CHANGED),
     (TAKEN, POOL, replace(OLD, state=Malformed("x")), Reason.STATE_CHANGED),
-    (TAKEN, POOL, replace(OLD, started_at=None), Reason.STATE_CHANGED),
+    (TAKEN, POOL, replace(OLD, started_at=NEVER), Reason.STATE_CHANGED),
     (TAKEN, POOL, replace(OLD, move=Malformed("x")), None),
     (replace(TAKEN, replaces_move=True), POOL, replace(OLD, move=Malformed("x")), Reason.STATE_CHANGED),
     (TAKEN, POOL, replace(OLD, retry_count=3, surge_claim=None), None),
     (replace(TAKEN, deleting=True), POOL, replace(OLD, deleting_since=NOW), None),
-    (replace(TAKEN, started_at=Malformed("x")), POOL, replace(OLD, started_at=Malformed("x")),
+    (replace(TAKEN, started_at=NEVER), POOL, replace(OLD, started_at=NEVER),
      None),
     (STRAY, POOL, OLD, Reason.ANCHOR_ELSEWHERE),
     (STRAY, with_lane(POOL, anchor="new", anchor_uid="u-new"), OLD, None),

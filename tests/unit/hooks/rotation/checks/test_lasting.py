@@ -33,7 +33,7 @@ EXPIRY = NOW + 7 * DAY + 18 * HOUR
 OLD = claim("old", expire_after=EXPIRY - LAST_WEEK, termination_grace_period=HOUR)
 POLICY = replace(DEFAULT_POLICY, windows=(Window("UTC", frozenset({2, 5}), 60, 300),))
 LAST_WINDOW = NOW + 5 * DAY + 5 * HOUR
-STRICT = Budget("db", "shop", app("db"), never_allows=True, expected=1)
+STRICT = Budget("db", "shop", app("db"), never_allows=True, expected=1, created=LAST_WEEK)
 SCALER = Autoscaler("db", "shop", "StatefulSet", "db", 3)
 CUSTOM = Autoscaler("main", "shop", "Database", "main", 3)
 OWNED = Controller(app("db"), 1, owner=Owner("Database", "main"))
@@ -126,11 +126,11 @@ def test_two_pdbs_have_blocked_only_since_the_second_was_created() -> None:
         ("188h", NOW, ALWAYS),
         ("186h30m", NOW, NEVER),
         ("400h", NOW - 10 * DAY, NEVER),
-        ("400h", None, NEVER),
+        ("400h", NEVER, NEVER),
     ],
 )
 def test_a_protection_is_lasting_only_if_karpenter_would_cut_it_short(
-    protection: str, started: datetime | None, expected: datetime
+    protection: str, started: datetime, expected: datetime
 ) -> None:
     assert allowed(pod("db-0", do_not_disrupt=protection, started=started)) == expected
 
@@ -233,7 +233,7 @@ def test_a_terminating_pod_is_cut_short_only_if_karpenter_would_do_so(
     "changes",
     [
         {"ends_by": NOW + HOUR},
-        {"ends_by": None},
+        {"ends_by": NEVER},
         {"controller_kind": "DaemonSet"},
         {"phase": "Failed"},
     ],

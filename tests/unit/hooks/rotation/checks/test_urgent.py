@@ -7,6 +7,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.records import parse_record
+from hooks.protocol.stored import parse_stored
 from hooks.rotation.checks.may_start.start import claim_blocker, pool_blocker
 from hooks.rotation.checks.may_write.guards import cancellation, may_delete_without_successor
 from hooks.rotation.context import Governed, View
@@ -108,7 +109,7 @@ def test_a_bad_request_opens_no_window_and_is_reported_and_removed(request_: Urg
 )
 def test_an_invalid_request_opens_no_window_and_is_reported(text: str) -> None:
     assert parse_record(UrgentRequest, text) == Malformed(text)
-    obs = obs_of(replace(POOL, rotate_now=Malformed(text)))
+    obs = obs_of(replace(POOL, **parse_stored(Pool, {names.ROTATE_NOW: text})))
     assert why_not(obs) is Reason.OUTSIDE_WINDOW
     assert names.ROTATE_NOW in report_invalid_annotations(obs).events[0].note
 

@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim, ClaimState
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.writes import DeleteUnusedClaim
 from tests.support.objects.lanes import with_lane
@@ -56,7 +56,7 @@ def _with(candidate: Claim = WAITS, victim: Claim = NEW) -> Live:
     _with(replace(WAITS, state=ClaimState.DRAINING)),
     _with(replace(WAITS, state=ClaimState.FAILED)),
     _with(replace(WAITS, started_at=NOW - POLICY.ready_timeout)),
-    _with(replace(WAITS, started_at=Malformed("x"))),
+    _with(replace(WAITS, started_at=NEVER)),
     _with(replace(WAITS, surge_claim="old")),
     _with(replace(WAITS, surge_claim="lost")),
     _with(victim=replace(NEW, created=STARTED)),

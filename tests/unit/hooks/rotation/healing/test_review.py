@@ -53,7 +53,7 @@ RECOVERED = (pod("db-0", "new"),)
 DECIDED = Healing((Eviction("new", DB, NOW),))
 NO_PERMISSION = "noderotation lacks the permission to delete Pods"
 WHY = f"its PodDisruptionBudget refuses the eviction, and {NO_PERMISSION}"
-KEPT = Healing(kept=(KeptPod(Eviction("new", DB, NEW.drifted_at or NOW), "shop/db-0", WHY),))
+KEPT = Healing(kept=(KeptPod(Eviction("new", DB, NEW.drifted_at), "shop/db-0", WHY),))
 KEEPING = replace(POOL, repair=KEPT)
 HALTED = replace(POOL, halt=HALT)
 IN_WINDOW = replace(POLICY, windows=(NOW_OPEN,))

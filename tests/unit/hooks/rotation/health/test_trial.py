@@ -8,6 +8,7 @@ import pytest
 
 from hooks.rotation.health.trial import FailingPod, Hearing, with_successors
 from hooks.rotation.health.versions import has_same_version, version_hashes
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.images import Image
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Controller, Pod
@@ -86,10 +87,10 @@ def verdict(*pods: Pod, **world: Any) -> str:
         (moved("db-0", ready=False), "counts"),
         (moved("db-0", ready=False, ready_since=NOW - 14 * MINUTE), "too early"),
         (moved("db-0", ready=False, started=NOW, ready_since=NOW), "healthy"),
-        (moved("db-0", ready=False, started=None, ready_since=NOW), "healthy"),
+        (moved("db-0", ready=False, started=NEVER, ready_since=NOW), "healthy"),
         (moved("db-0", ready=False, deleting=True), "healthy"),
         (stuck("db-0"), "counts"),
-        (stuck("db-0", created=NOW - MINUTE, ready_since=None), "too early"),
+        (stuck("db-0", created=NOW - MINUTE, ready_since=ALWAYS), "too early"),
         (stuck("db-0", "ErrImagePull: media type is no longer supported"), "counts"),
         (stuck("db-0", "ErrImagePull: no match for platform in manifest: not found"), "counts"),
         (stuck("db-0", "ErrImagePull: db:1: not found"), "healthy"),

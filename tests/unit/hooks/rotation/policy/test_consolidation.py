@@ -6,7 +6,7 @@ import pytest
 
 from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.consolidation import (
-    ALWAYS,
+    ALWAYS_PAUSED,
     Pause,
     missing_pauses,
     paused_time,
@@ -55,8 +55,8 @@ def test_a_policy_without_windows_needs_no_pause() -> None:
 def test_consolidation_is_always_paused_if_rotations_leave_no_gap(
     end: int, after: timedelta
 ) -> None:
-    assert missing(window(0, end, *DAILY), after=after) == (ALWAYS,)
-    assert missing(window(0, end, *DAILY), after=after, existing=(ALWAYS,)) == ()
+    assert missing(window(0, end, *DAILY), after=after) == (ALWAYS_PAUSED,)
+    assert missing(window(0, end, *DAILY), after=after, existing=(ALWAYS_PAUSED,)) == ()
 
 
 def test_only_windows_that_are_not_fully_covered_get_a_pause() -> None:

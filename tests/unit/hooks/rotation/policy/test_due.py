@@ -107,7 +107,7 @@ def test_without_a_deadline_nothing_is_ever_due_by_itself(expire_after: ParsedDu
         (POOL, claim(expire_after=None, requested=True), True),
         (replace(POOL, due_before=BORN + TICK), claim(expire_after=None), True),
         (replace(POOL, due_before=BORN), claim(), False),
-        (replace(POOL, due_before=Malformed("now")), claim(), False),
+        (POOL, claim(), False),
     ],
 )
 def test_requests(pool: Pool, subject: Claim, *, expected: bool) -> None:

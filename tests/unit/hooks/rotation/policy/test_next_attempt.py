@@ -144,7 +144,7 @@ def test_every_window_after_the_drift_deadline_is_a_last_chance_even_without_an_
 def test_the_drift_deadline_forces_only_what_is_lasting_and_only_drifted_nodes() -> None:
     assert opens(6) <= last_chance(NODE, MONDAY, MONDAY + 6 * DAY) < opens(6) + 4 * HOUR
     assert last_chance(NODE, MONDAY, NEVER) == NEVER
-    assert last_chance(replace(NODE, drifted=False, drifted_at=None), MONDAY) == NEVER
+    assert last_chance(replace(NODE, drifted=False, drifted_at=NEVER), MONDAY) == NEVER
     assert last_chances(WITH_DEADLINE, [Queued(NODE, blocked=False)], opens(5)) == {}
 
 

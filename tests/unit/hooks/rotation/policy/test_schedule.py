@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed, ParsedDuration
@@ -238,12 +239,12 @@ def test_a_short_ready_timeout_bounds_the_estimate() -> None:
     ("expire_after", "expected"),
     [
         (span(14), datetime(2026, 12, 13, 22, tzinfo=UTC)),
-        (None, None),
-        (Malformed("14d"), None),
+        (None, NEVER),
+        (Malformed("14d"), NEVER),
         (span(10**7), datetime.max.replace(tzinfo=UTC)),
     ],
 )
-def test_deadline(expire_after: ParsedDuration, expected: datetime | None) -> None:
+def test_deadline(expire_after: ParsedDuration, expected: datetime) -> None:
     assert deadline(claim(expire_after)) == expected
 
 

@@ -9,8 +9,8 @@ import pytest
 from hooks import names
 from hooks.cluster.errors import ClusterError
 from hooks.rotation.model.decision import PoolGauges
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.moves import MoveState, Returns
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import DriftProbe, VerificationRecord, Workload
 from hooks.rotation.reports.gauges import combine_lane_gauges
@@ -69,7 +69,7 @@ def _retried(*counts: str) -> Any:
         (where(idle(), pool(freeze="2026-11-29T23:00:00Z")),
          replace(IDLE, freeze_until=NOW + timedelta(hours=3))),
         (where(idle(), pool(freeze="2026-11-29T20:00:00Z")), IDLE),
-        (where(idle(), pool(freeze="?")), replace(IDLE, freeze_until=Malformed("?"))),
+        (where(idle(), pool(freeze="?")), replace(IDLE, freeze_until=NEVER)),
         (where(idle(), lambda w: w.claims.clear(), lambda w: w.nodes.clear(),
                lambda w: w.pods.clear()),
          replace(IDLE, candidates=0, slack=timedelta(0), oldest_age=timedelta(0))),

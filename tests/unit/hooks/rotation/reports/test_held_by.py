@@ -6,11 +6,12 @@ from typing import Any
 
 import pytest
 
+from hooks import names
+from hooks.protocol.stored import parse_stored
 from hooks.rotation.checks.may_start.start import POOL_CHECKS, PoolCheck
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
@@ -38,12 +39,12 @@ def _pool(**changes: Any) -> Observation:
             "paused until 2026-12-02T00:00:00Z",
         ),
         (
-            _pool(freeze=Malformed("true")),
+            _pool(**parse_stored(Pool, {names.FREEZE: "true"})),
             "freeze",
             "noderotation.io/freeze has the invalid value 'true'",
         ),
         (
-            _pool(last_failure_at=Malformed("")),
+            _pool(**parse_stored(Pool, {names.LAST_FAILURE_AT: ""})),
             "last-failure-at",
             "noderotation.io/last-failure-at has the invalid value ''",
         ),

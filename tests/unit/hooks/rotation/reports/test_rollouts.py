@@ -7,6 +7,7 @@ import pytest
 
 from hooks import names
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -36,7 +37,7 @@ def test_it_is_told_and_remembered() -> None:
 
 
 def test_a_lost_answer_leads_to_the_same_event_and_a_new_request_to_another() -> None:
-    ending = replace(DONE, now=ASKED + HOUR, pool=with_lane(POOL, last_rotation_at=None))
+    ending = replace(DONE, now=ASKED + HOUR, pool=with_lane(POOL, last_rotation_at=ALWAYS))
     other = replace(DONE, pool=replace(POOL, due_before=ASKED - HOUR, renewed_before=STAMP))
     first = event(ending, Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED))
     assert first.name == event(DONE).name != event(other).name
@@ -44,7 +45,7 @@ def test_a_lost_answer_leads_to_the_same_event_and_a_new_request_to_another() ->
 
 SILENT = {
     "told already": replace(DONE, pool=replace(POOL, renewed_before=STAMP)),
-    "no request": replace(DONE, pool=replace(POOL, due_before=None)),
+    "no request": replace(DONE, pool=replace(POOL, due_before=ALWAYS)),
     "nothing was rotated for it": replace(
         DONE, pool=with_lane(POOL, last_rotation_at=ASKED - HOUR)
     ),

@@ -6,6 +6,7 @@ from itertools import permutations
 
 import pytest
 
+from hooks import names
 from hooks.rotation.model.codes import ObjectCode, fatal
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
@@ -175,7 +176,7 @@ def test_what_can_t_be_read_is_left_out_and_a_name_that_can_t_be_one_is_cut() ->
     odd = with_lane(
         replace(POOL, expire_after=Malformed("14d")),
         anchor="a" * 300,
-        last_rotation_at=Malformed("soon"),
+        invalid_values=((names.LAST_ROTATION_AT, "soon"),),
     )
     assert status(POLICY, odd).pools == (PoolStatus("api", Phase.SURGING, "a" * 253, None, 10),)
 

@@ -12,6 +12,7 @@ from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.context import View
 from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
@@ -73,7 +74,7 @@ def test_a_drift_begins_a_trial_before_any_new_node_exists() -> None:
 
 def test_a_return_to_the_revision_of_older_nodes_begins_no_trial() -> None:
     pinned = [
-        replace(OLD, drifted=False, drifted_at=None),
+        replace(OLD, drifted=False, drifted_at=NEVER),
         replace(FIRST, drifted=True, drifted_at=NOW),
     ]
     assert reviewed(None, claims=pinned).trial is None
