@@ -48,6 +48,7 @@ from hooks.rotation.model.durations import ALWAYS, NEVER, known, parse_time, par
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Budget, Container, Pod
 from hooks.rotation.model.quantity import Resources
+from hooks.rotation.model.selectors import NO_PODS
 from hooks.rotation.successor.node_health import reports_fault
 from hooks.rotation.successor.pod_requests import max_resources
 
@@ -121,7 +122,7 @@ def parse_pdb(value: object) -> Budget:
     return Budget(
         name=meta["name"],
         namespace=meta.get("namespace") or "",
-        selector=placement.selector(spec.get("selector")),
+        selector=placement.selector(spec.get("selector")) or NO_PODS,
         allowed=status.get("disruptionsAllowed") or 0,
         enough_healthy=(status.get("currentHealthy") or 0) >= desired_healthy > 0,
         always_evicts_unhealthy=spec.get("unhealthyPodEvictionPolicy") == _ALWAYS_ALLOW,
@@ -169,7 +170,6 @@ def node_from(shape: NodeShape) -> Node:
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
     annotations, labels = meta.get("annotations") or {}, meta.get("labels") or {}
-    allocatable = status.get("allocatable")
     return Node(
         name=meta["name"],
         uid=meta.get("uid") or "",
@@ -191,9 +191,7 @@ def node_from(shape: NodeShape) -> Node:
         ),
         ready_problem=condition_problem(status.get("conditions"), READY),
         taints=parse_taints(spec.get("taints")),
-        allocatable=None
-        if allocatable is None
-        else parse_quantities(allocatable, "status.allocatable"),
+        allocatable=parse_quantities(status.get("allocatable"), "status.allocatable"),
         deregistered_at=parse_timestamp(annotations.get("deregistered_at")),
         kubelet_version=(status.get("nodeInfo") or {}).get("kubeletVersion") or "",
         closed_for=annotations.get("closed_for"),

@@ -36,7 +36,7 @@ from noderotation.inputs.reactions import first_pdb_status
 
 def _with_status(budget: Budget, manifest: Json, pods: PodIndex) -> Budget:
     """Return a PodDisruptionBudget that has no status yet, with the status that its Pods give it."""
-    own = () if budget.selector is None else pods.active(budget.namespace, budget.selector)
+    own = pods.active(budget.namespace, budget.selector)
     status = first_pdb_status(mapping_at(manifest, "spec"), own)
     status["observedGeneration"] = mapping_at(manifest, "metadata").get("generation") or 1
     return parse_pdb(manifest | {"status": status})

@@ -12,7 +12,7 @@ from hooks.rotation.checks.may_write.pre_pull import fatal_pull
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.nodes import Claim, ClaimState, has_uid
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
@@ -84,12 +84,12 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
     if pod is not None and not pod.deleting:
         return None
     candidate = reader.claim(write.claim)
-    if candidate is None or candidate.uid != write.uid or not _is_over(write, lane, candidate):
+    if not has_uid(candidate, write.uid) or not _is_over(write, lane, candidate):
         return None
     unused = _find_unused_claim(reader, write, pool, candidate)
     if unused is None or unused.deleting or not _is_ours(reader, write, unused):
         return None
-    pods = reader.pods_on(unused.node_name) if unused.node_name else ()
+    pods = reader.pods_on(unused.node_name)
     return unused if all(_is_disposable(pod, candidate) for pod in pods) else None
 
 
@@ -98,7 +98,7 @@ def _is_ours(reader: Reader, write: DeleteUnusedClaim, unused: Claim) -> bool:
     if unused.pool == write.pool:
         return True
     # Any other node there may have been launched for a workload.
-    node = reader.node(unused.node_name) if unused.node_name else None
+    node = reader.node(unused.node_name)
     return node is not None and node.surge_for == write.claim and node.pool == unused.pool
 
 
@@ -171,7 +171,7 @@ def _infer_unused_claim(
 
 def _is_opted_out_or_cordoned(reader: Reader, claim: Claim) -> bool:
     """Return whether the NodeClaim's Node is cordoned or has a user's ``karpenter.sh/do-not-disrupt``."""
-    node = reader.node(claim.node_name) if claim.node_name else None
+    node = reader.node(claim.node_name)
     return node is not None and (node.opted_out or node.unschedulable)
 
 

@@ -83,9 +83,8 @@ def _has_not_helped(
 ) -> bool:
     """Return whether a replacement has found no node, or has failed where it should have worked."""
     # An autoscaler may have added a Pod a moment ago, for which a node is about to be launched.
-    is_launching = any(not claim.ready and not claim.deleting for claim in view.obs.claims)
     unscheduled = (each for each in replacements if not each.pod.node_name)
-    if not is_launching and any(
+    if not view.obs.starting_claims and any(
         view.now - each.since > timedelta(minutes=1) for each in unscheduled
     ):
         return True
@@ -106,7 +105,7 @@ def _has_not_helped(
 
 def worth_keeping(view: View, evictions: Iterable[Eviction]) -> tuple[Eviction, ...]:
     """Return the latest evictions of each Node and of each workload, while they can still matter."""
-    drifted = {c.name: c.drifted_at for c in view.obs.claims if c.drifted and not c.deleting}
+    drifted = {c.name: c.drifted_at for c in view.obs.drifted_claims}
     first_drift = min(drifted.values(), default=NEVER)
     kept = []
     for each in sorted(evictions, key=lambda e: (e.at, e.claim, e.workload.identity)):

@@ -30,7 +30,7 @@ from hooks.rotation.reports.held_by import policy_held_by
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.evictions import claims_to_close, claims_to_heal, is_evicting
 from hooks.rotation.state.halt import halt_of
-from hooks.rotation.state.records import to_annotation
+from hooks.rotation.state.records import annotation_or_removal
 
 MAX_EXAMINED: Final = 20
 """How many Drifted nodes a NodePool examines in one turn."""
@@ -83,7 +83,7 @@ def _store(view: View, record: Healing) -> Upkeep:
     wanted = None if record == NOTHING_TO_HEAL else record
     if wanted == view.pool.repair:
         return Upkeep()
-    return Upkeep({names.REPAIR: None if wanted is None else to_annotation(wanted)})
+    return Upkeep({names.REPAIR: annotation_or_removal(wanted)})
 
 
 def _turn_length(view: View) -> timedelta:
@@ -166,7 +166,7 @@ def _may_evict_now(view: View) -> bool:
     latest = view.pool.last_eviction
     if latest == ALWAYS:
         return False
-    closed = {node.name for node in view.obs.nodes if node.closed}
+    closed = view.obs.closed_nodes
     if all(claim.node_name in closed for claim in claims_to_close(view.obs)):
         return True
     return view.now - latest >= _TIME_TO_CLOSE

@@ -310,7 +310,7 @@ class Examiner:
 
     def siblings_of(self, workload: Workload) -> list[Verdict]:
         """Return the verdicts on the workload's Pods, each with the time that such a Pod needs to start."""
-        current = (c for c in self._view.obs.claims if c.ready and not c.drifted and not c.deleting)
+        current = (c for c in self._view.obs.claims if c.is_current)
         newest = sorted(current, key=lambda claim: claim.created)[-_SAMPLED_NODES:]
         pods = read_siblings(self._reader, workload, (claim.node_name for claim in newest))
         needs = self._time_to_start(workload, pods)

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Final, NamedTuple
 
 from hooks import names
-from hooks.rotation.model.pods import Owner, Pod
+from hooks.rotation.model.pods import Controller, Owner, Pod
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Selector
@@ -204,6 +204,11 @@ def has_stopping_pod(reader: Reader, workload: Workload, now: datetime) -> bool:
         )
         return any(pod.deleting and not pod.is_stuck_terminating(now) for pod in listed)
     return False
+
+
+def controller_of(reader: Reader, workload: Workload) -> Controller | None:
+    """Return the workload's controller, or None if that is gone, or is a custom one and so is not read."""
+    return reader.controller(*workload.identity) if workload.labels is None else None
 
 
 def read_health(reader: Reader, workload: Workload) -> Health:

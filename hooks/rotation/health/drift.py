@@ -59,7 +59,7 @@ def next_node_differs(obs: Observation, trial: Trial, failed_at: datetime) -> bo
         return False
     if any(is_outdated(obs, c) or failed_at < c.drifted_at < NEVER for c in failed):
         return True
-    current = [c for c in obs.claims if c.registered and not c.drifted and not c.deleting]
+    current = [c for c in obs.remaining_claims if c.shows_next_revision]
     # After a pin, the old nodes are no longer Drifted.
     old = (claim for claim in current if claim.created < trial.since)
     if trial.changes_revision and any(claim.revision.is_like(trial.old) for claim in old):

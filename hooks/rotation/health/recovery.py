@@ -9,6 +9,7 @@ from typing import Final
 from hooks.rotation.health.controllers import (
     Health,
     belongs_to,
+    controller_of,
     read_health,
     read_pods,
     read_workloads,
@@ -226,7 +227,7 @@ def lags_during_drain(reader: Reader, record: VerificationRecord, workload: Work
 
 def quote_cause(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> str:
     """Return a sentence that quotes why the workload's ``pods`` are not healthy, or "" if none says why."""
-    controller = None if workload.labels is not None else reader.controller(*workload.identity)
+    controller = controller_of(reader, workload)
     if controller and controller.problem:
         return f'{workload.title} reports "{_shortened(controller.problem)}"'
     # What the kubelet reports about a container says more than a condition of the Pod.

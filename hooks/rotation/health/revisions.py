@@ -18,7 +18,7 @@ from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reader import Reader, is_ready_node
 from hooks.rotation.model.records import Revision
 from hooks.rotation.model.verdicts import Verdict
 
@@ -32,8 +32,7 @@ def expected_revision(obs: Observation) -> Revision | None:
     current = (
         claim
         for claim in obs.claims
-        if claim.registered
-        and not claim.drifted
+        if claim.shows_next_revision
         and (not template or claim.revision.nodepool_hash in {"", template})
     )
     newest = max(current, key=lambda claim: (claim.created, claim.name), default=None)
@@ -56,17 +55,12 @@ def proven_at(
     Without ``counts_own_pods``, the Pods of Metacontroller and noderotation prove nothing.
     """
     nodes = sorted(
-        (
-            c
-            for c in claims
-            if c.revision.is_like(revision) and c.ready and not (c.deleting or c.drifted)
-        ),
+        (c for c in claims if c.revision.is_like(revision) and c.is_current),
         key=lambda claim: (claim.name != first, claim.created, claim.name),
     )
     earliest = None
     for claim in (*nodes[:_NODES_TO_READ], *nodes[_NODES_TO_READ:][-_NODES_TO_READ:]):
-        node = reader.node(claim.node_name)
-        pods = reader.pods_on(claim.node_name) if node is not None and node.ready else ()
+        pods = reader.pods_on(claim.node_name) if is_ready_node(reader, claim.node_name) else ()
         for pod in ready_pods_to_move(pods):
             if not counts_own_pods and runs_rotations(pod):
                 continue

@@ -10,7 +10,7 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.health.controllers import read_health, workloads_of_pods
+from hooks.rotation.health.controllers import controller_of, read_health, workloads_of_pods
 from hooks.rotation.model.durations import ALWAYS, NEVER, known
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.records import Shortage, Workload
@@ -38,7 +38,7 @@ def short_since(reader: Reader, workload: Workload) -> datetime:
     )
     since = min((last_loss, *recorded))
     # A Deployment's condition also outlasts a rollout.
-    controller = None if workload.labels is not None else reader.controller(*workload.identity)
+    controller = controller_of(reader, workload)
     return since if controller is None else min(since, controller.unavailable_since)
 
 

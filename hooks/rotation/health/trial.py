@@ -168,7 +168,7 @@ class Hearing:
         verdicts = [judge(pod, self.now, terms) for pod in pods if not pod.is_daemon]
         running = (e for e in verdicts if is_disrupted(e.pod) and not e.pod.deleting)
         # Each run of a broken CronJob is another workload, and would crowd the witnesses out.
-        failing = (e for e in running if e.is_failing and e.cause is not Cause.WORKLOAD)
+        failing = (e for e in running if e.may_blame_its_node)
         yield from (each for each in failing if each.sign is not Sign.LOST)
         # Any node can be lost, so all its Pods count as one: the first that it has lost.
         lost = [e for e in verdicts if e.sign is Sign.LOST and self.now - e.since < FIRST_HOUR]

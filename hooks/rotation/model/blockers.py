@@ -81,9 +81,14 @@ class NodeCheckResult:
     """The NodeClaim at which an unfinished search continues. Such a result has its own key too."""
 
     @property
+    def obstacle(self) -> StartBlocker | None:
+        """What keeps the node from being rotated now, or None if nothing does."""
+        return self.blocker or self.hazard
+
+    @property
     def recheck_at(self) -> datetime | None:
         """The time at which the result should be read again, or None if the blocker names no time."""
-        blocker = self.blocker or self.hazard or self.closing
+        blocker = self.obstacle or self.closing
         return None if blocker is None else blocker.until
 
     def without_recheck(self) -> NodeCheckResult:

@@ -50,8 +50,8 @@ class Observation:
     """The Nodes that Metacontroller sent, which have noderotation's ``surge-for`` or ``closed`` label."""
     placeholders: tuple[Pod, ...]
     pre_pull_pods: tuple[Pod, ...]
-    other_pools: tuple[OtherPool, ...] | None
-    """The other NodePools in which successors are or may be, or None if the sync has not looked for any."""
+    other_pools: tuple[OtherPool, ...]
+    """The other NodePools in which successors are or may be."""
     settings: RotationSettings
     lane_number: int
     """The lane that this part of the sync decides for. A sync takes the NodePool's lanes in turn."""
@@ -80,20 +80,40 @@ class Observation:
         return self.pool.lane(self.lane_number)
 
     @property
+    def remaining_claims(self) -> list[Claim]:
+        """The NodePool's NodeClaims that are not being deleted."""
+        return [claim for claim in self.claims if not claim.deleting]
+
+    @property
+    def drifted_claims(self) -> list[Claim]:
+        """The remaining NodeClaims that are Drifted."""
+        return [claim for claim in self.remaining_claims if claim.drifted]
+
+    @property
+    def starting_claims(self) -> list[Claim]:
+        """The remaining NodeClaims that are not Ready, as while Karpenter launches their nodes."""
+        return [claim for claim in self.remaining_claims if not claim.ready]
+
+    @property
+    def closed_nodes(self) -> dict[str, Node]:
+        """The NodePool's Nodes that are closed to new Pods, by their names."""
+        return {node.name: node for node in self.nodes if node.closed}
+
+    @property
     def all_claims(self) -> tuple[Claim, ...]:
         """The NodeClaims that can be successors: those of this NodePool and of ``other_pools``."""
-        return sum((other.claims for other in self.other_pools or ()), self.claims)
+        return sum((other.claims for other in self.other_pools), self.claims)
 
     @property
     def all_nodes(self) -> tuple[Node, ...]:
         """The Nodes with noderotation's labels, in this NodePool and in ``other_pools``."""
-        return sum((other.nodes for other in self.other_pools or ()), self.nodes)
+        return sum((other.nodes for other in self.other_pools), self.nodes)
 
     def of_pool(self, name: str) -> Observation:
         """Return what a sync of the named one of ``other_pools`` would see, or else this observation."""
-        for pool, claims, nodes in self.other_pools or ():
+        for pool, claims, nodes in self.other_pools:
             if pool.name == name:
-                return replace(self, pool=pool, claims=claims, nodes=nodes, other_pools=None)
+                return replace(self, pool=pool, claims=claims, nodes=nodes, other_pools=())
         return self
 
     def with_recorded_pools(self) -> Observation:
@@ -129,7 +149,7 @@ def observe(
         nodes=tuple(sorted(nodes, key=by_name)),
         placeholders=tuple(pod for pod in own_pods if pod.pull_status is None),
         pre_pull_pods=tuple(pod for pod in own_pods if pod.pull_status is not None),
-        other_pools=None,
+        other_pools=(),
         settings=settings,
         lane_number=1,
         last_turn=True,

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Final
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +25,10 @@ class Selector:
 
     match_labels: tuple[tuple[str, str], ...] = ()
     match_expressions: tuple[Requirement, ...] = ()
+
+
+NO_PODS: Final = Selector((), (Requirement("any", "Exists"), Requirement("any", "DoesNotExist")))
+"""Matches no labels, as a PodDisruptionBudget without a selector does."""
 
 
 def _expression_matches(expression: Requirement, labels: Mapping[str, str]) -> bool:

@@ -72,6 +72,11 @@ class Verdict:
         return self.state is State.HEALTHY
 
     @property
+    def may_blame_its_node(self) -> bool:
+        """Whether the Pod fails, and has no known fault of its own."""
+        return self.is_failing and self.cause is not Cause.WORKLOAD
+
+    @property
     def is_failing(self) -> bool:
         """Whether the Pod reports an error, has relapsed, or has used up its time to start."""
         return self.state is State.FAILING

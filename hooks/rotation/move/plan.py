@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.health.controllers import REVISION_HASH_LABEL, read_workloads
+from hooks.rotation.health.controllers import REVISION_HASH_LABEL, controller_of, read_workloads
 from hooks.rotation.health.departures import Departure
 from hooks.rotation.health.recovery import startup_allowance
 from hooks.rotation.health.verdict import MAX_STARTUP, is_unsteady, time_needed_to_start
@@ -117,7 +117,7 @@ def with_departures(
 def _known_versions(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> tuple[str, ...]:
     """Return the versions whose failure no release in mid-move explains."""
     known = [pod for pod in pods if pod.ready]
-    controller = reader.controller(*workload.identity) if workload.labels is None else None
+    controller = controller_of(reader, workload)
     # With the strategy OnDelete, it is the eviction that applies a pending change.
     if controller is not None and controller.next_version:
         known += [

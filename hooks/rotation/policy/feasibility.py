@@ -123,7 +123,7 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
             "prePull has no effect with strategy: Recreate, because no new node exists before the "
             "drain. Set prePull.enabled to false, or use the default strategy.",
         )
-    elif policy.pre_pull is not None and policy.pre_pull.required and policy.fallback:
+    elif policy.requires_pre_pull and policy.fallback:
         yield warning(
             Code.PRE_PULL_INEFFECTIVE,
             "prePull has failurePolicy: Fail, but surge.forcefulFallback drains a node that is about "

@@ -71,7 +71,7 @@ def backoff_end(policy: Policy, claim: Claim) -> datetime:
     """Return when the whole back-off after the node's last failed attempt ends, or ALWAYS if none failed."""
     if claim.state is not ClaimState.FAILED:
         return ALWAYS
-    return add_clamped(claim.failed_at, backoff(policy, claim.retry_count))
+    return add_clamped(claim.failed_at, backoff(policy, claim.failed_attempts))
 
 
 def wait_after_attempt(

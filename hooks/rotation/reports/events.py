@@ -361,16 +361,15 @@ def shortfall_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
     """Return Warnings if the accepted successor is too small. They repeat none of :func:`clamp_events`."""
     claim = rotation.claim
     reader = rotation.reader
-    node = rotation.host
+    node = reader.node(rotation.host_name)
+    if node is None:
+        return ()
     later = pods_of_later_rounds(reader, claim)
     pods = [
         pod for pod in reschedulable_pods(reader.pods_on(claim.node_name)) if pod.key not in later
     ]
-    node = None if node is None else reader.node(node.name)
-    failure = (
-        None if node is None else capacity_failure(pods, Host(node, reader.pods_on(node.name)))
-    )
-    if node is None or failure is None:
+    failure = capacity_failure(pods, Host(node, reader.pods_on(node.name)))
+    if failure is None:
         return ()
     lead = (
         f"The successor {node.name} is too small: Pod {failure.pod.key} {failure.why}. Check that"
@@ -386,8 +385,7 @@ def spread_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
     """Return a Warning if the accepted successor runs a Pod that a Pod of the old node prefers to avoid."""
     claim = rotation.claim
     reader = rotation.reader
-    node = rotation.host
-    host_pods = () if node is None else reader.pods_on(node.name)
+    host_pods = reader.pods_on(rotation.host_name)
     pair = unwanted_neighbour(reader.pods_on(claim.node_name), host_pods)
     if pair is None:
         return ()

@@ -19,7 +19,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.writes import EmitEvent, Notice
-from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.schedule import duration_or_none, grace_of
 from hooks.rotation.reports.events import event_about, event_name
 from hooks.rotation.state.annotations import Changes
 from hooks.rotation.successor.pod_requests import is_disrupted
@@ -57,7 +57,7 @@ def watch_for_forced_pods(rotation: Rotation, since: datetime) -> ForcedPods:
 def find_forced_pods(rotation: Rotation, since: datetime) -> ForcedPods:
     """Return the Pods that Karpenter is forcing off the old node, whose drain began at ``since``."""
     claim = rotation.claim
-    deadline = add_clamped(since, duration_or_none(claim.termination_grace_period) or ZERO)
+    deadline = add_clamped(since, grace_of(claim))
     forced = []
     later = []
     for pod in _pods_at_risk(rotation):
@@ -81,7 +81,7 @@ def forced_pods_events(view: View, decision: Decision) -> tuple[EmitEvent, ...]:
         f"Karpenter force-deletes these Pods on Node {claim.node_name} without an eviction, because the"
         f" node's terminationGracePeriod is running out: {format_name_list(decision.forced_pods)}."
     )
-    grace = duration_or_none(claim.termination_grace_period) or ZERO
+    grace = grace_of(claim)
     deadline = add_clamped(claim.deleting_since or view.now, grace)
     name = event_name(claim.uid, names.PODS_FORCED)
     event = event_about(claim, name, names.PODS_FORCED, note, view.now)

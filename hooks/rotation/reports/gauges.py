@@ -62,14 +62,13 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     pool = view.pool
     claims = view.obs.claims
     # The expiry of a node whose Pods have all moved harms no workload.
-    soaking = {claim.name for claim in claims if _is_soaking(claim)}
-    deadlines = (deadline(c) for c in claims if not c.deleting and c.name not in soaking)
+    deadlines = (deadline(c) for c in view.obs.remaining_claims if not _is_soaking(c))
     nearest = known(min(deadlines, default=NEVER))
     troubles = find_troubles(view)
     base_figures = PoolGauges(
         in_progress=len(pool.active_lanes),
         waiting_drains=sum(lane.is_waiting for lane in pool.active_lanes),
-        soaking_moves=len(soaking),
+        soaking_moves=sum(map(_is_soaking, view.obs.remaining_claims)),
         returns=pool.returns.latest_of_each_node,
         troubles=troubles,
         present=_present_for_alerts(view, troubles),
@@ -160,7 +159,7 @@ def _is_long(hold: Hold, calendar: Calendar, now: datetime) -> bool:
 def _is_soaking(claim: Claim) -> bool:
     """Return whether all Pods have left the node and been replaced, so that it is only the way back."""
     move = claim.move
-    return not claim.deleting and isinstance(move, MoveState) and move.is_soaking
+    return isinstance(move, MoveState) and move.is_soaking
 
 
 def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:

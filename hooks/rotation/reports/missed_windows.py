@@ -112,10 +112,10 @@ def _left_over(view: View, then: Situation) -> list[Claim]:
     rotating = () if view.is_paused else then.claims_of_other_lanes
     left = (
         claim
-        for claim in view.obs.claims
+        for claim in view.obs.remaining_claims
         if is_due(then.timetable, claim, then.now)
         and claim.created <= then.now
-        and not (claim.deleting or claim.name in rotating)
+        and claim.name not in rotating
         and new_revision_has_soaked(then, claim) is None
         and (
             at_once
@@ -156,7 +156,7 @@ def _is_in_window(then: Situation, at: datetime) -> bool:
 def _describe(then: Situation, blocker: StartBlocker | None) -> str:
     if blocker is None:
         lanes = then.pool.lanes
-        if any(e.anchor or e.verifying or _is_in_window(then, e.last_rotation_at) for e in lanes):
+        if any(e.is_in_use or _is_in_window(then, e.last_rotation_at) for e in lanes):
             return "Reason: Queued. Other nodes of the NodePool were being rotated."
         return "Reason: Unknown. Nothing blocks the node now. Check noderotation's log for that window."
     if blocker.reason is Reason.NO_CANDIDATE:
@@ -193,7 +193,7 @@ def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | No
 
 def _remark_on_closing(view: View, then: Situation, claim: Claim) -> str:
     """Return sentences if only ``maxClosedNodes`` lets further Jobs come to the node, and else ""."""
-    closed = [node.name for node in view.obs.nodes if node.closed and node.closed_for is None]
+    closed = [name for name, node in view.obs.closed_nodes.items() if node.closed_for is None]
     jobs = then.policy.jobs
     if jobs is None or claim.node_name in closed:
         return ""

@@ -114,7 +114,7 @@ def pull_events(
             f"Pulled {count} {'image' if count == 1 else 'images'} onto Node {record.node} in {took}."
         )
     if record.problem in {PullProblem.FAILED, PullProblem.TIMED_OUT}:
-        required = rotation.policy.pre_pull is not None and rotation.policy.pre_pull.required
+        required = rotation.policy.requires_pre_pull
         notes[names.PRE_PULL_FAILED] = f"{with_period(record.detail)} " + (
             "The rotation is rolled back, and no Pod is evicted (failurePolicy: Fail)."
             if required

@@ -25,7 +25,7 @@ from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import Reader, ReadError, budgets_of
+from hooks.rotation.model.reader import Reader, ReadError, budgets_of, read_again
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import attempt_event, drain_stuck_event
@@ -57,11 +57,11 @@ def _report_stuck_drain(
     claim = rotation.claim
     blockers = describe_blockers(reader, claim.node_name, rotation.now)
     try:
-        current_claim = reader.claim(claim.name)
+        current_claim = read_again(reader, claim)
     except ReadError:
         progress = _PROGRESS_UNKNOWN
     else:
-        if current_claim is None or current_claim.uid != claim.uid:
+        if current_claim is None:
             # The NodeClaim is gone, so the hook request is stale. It may be a repeat from long ago.
             return (), ()
         progress = progress_of(current_claim.conditions)

@@ -9,6 +9,7 @@ from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.policy.governance import may_move_pods
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import sample_of
 from hooks.rotation.state.workloads import workloads_on
@@ -52,7 +53,7 @@ class LoadReader:
         policy = situation.policy
         released: frozenset[str] = frozenset()
         try:
-            if policy.move_first and not situation.pool.move_problem:
+            if may_move_pods(policy, situation.pool):
                 released = released_pods(reader, policy.safety, claim, situation.now)
             held = describe_held_pods(reader, policy.safety, claim, released)
             workloads = workloads_on(reader, claim.node_name, policy.unavailable_percent)

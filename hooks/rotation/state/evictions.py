@@ -17,8 +17,7 @@ def is_evicting(obs: Observation) -> bool:
     if obs.now - latest < EVICTION_TIME:
         return True
     # Karpenter may have launched such a node for the replacement. It gives up on the node after that time.
-    starting = (claim for claim in obs.claims if not claim.ready and not claim.deleting)
-    return any(latest <= claim.created < latest + EVICTION_TIME for claim in starting)
+    return any(latest <= claim.created < latest + EVICTION_TIME for claim in obs.starting_claims)
 
 
 def claims_to_heal(pool: Pool, claims: Sequence[Claim]) -> list[Claim]:

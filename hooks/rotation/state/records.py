@@ -26,9 +26,8 @@ from hooks.rotation.model.records import (
 from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.urgent import UrgentRequest
 
-
-def to_annotation(
-    record: VerificationRecord
+type _Record = (
+    VerificationRecord
     | Trial
     | Halt
     | Unrecovered
@@ -41,8 +40,16 @@ def to_annotation(
     | Returns
     | UrgentRequest
     | Healing
-    | ManagedBudgets,
-) -> str:
+    | ManagedBudgets
+)
+
+
+def annotation_or_removal(record: _Record | None) -> str | None:
+    """Return :func:`to_annotation`, or None, which removes the annotation, if there is no record."""
+    return None if record is None else to_annotation(record)
+
+
+def to_annotation(record: _Record) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))
 

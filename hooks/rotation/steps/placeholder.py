@@ -16,7 +16,6 @@ from hooks import names
 from hooks.rotation.checks.may_move.rounds import pods_for_successor
 from hooks.rotation.checks.may_write.guards import create_guard
 from hooks.rotation.checks.may_write.new_nodes import is_node_launched_for
-from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
 from hooks.rotation.model.durations import add_clamped
@@ -32,7 +31,6 @@ from hooks.rotation.reports.events import clamp_events, pods_may_wait_events
 from hooks.rotation.selection.candidates import near_deadline_hosts
 from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.lanes import is_marked_by_another_pool
-from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
 from hooks.rotation.steps.rounds import is_for_another_round_size
 from hooks.rotation.steps.spread import waits_for_spread
@@ -86,8 +84,8 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
 
 def larger_node_deadline(rotation: GovernedRotation) -> datetime | None:
     """Return when the placeholder Pod stops waiting for the launch of a larger node, if it waits for one."""
-    pod = rotation.view.pod
-    if pod is None or pod.node_name or pod.labels.get(names.TENTATIVE_SIZE) != TentativeSize.LARGER:
+    pod = rotation.view.waiting_pod
+    if pod is None or pod.labels.get(names.TENTATIVE_SIZE) != TentativeSize.LARGER:
         return None
     return rotation.launch_deadline(pod)
 
@@ -121,7 +119,7 @@ def _attempt_may_enlarge(rotation: GovernedRotation, claim: Claim) -> bool:
 def _has_time_for_another_attempt(rotation: GovernedRotation, claim: Claim) -> bool:
     """Return whether the next attempt could get a node before the old node expires, if this one fails."""
     timetable = rotation.governed.situation.timetable
-    ends = add_clamped(rotation.started_at or rotation.now, rotation.time_limit)
+    ends = add_clamped(rotation.began, rotation.time_limit)
     retry_count = claim.failed_attempts + 1
     failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=retry_count)
     next_start = timetable.calendar.first_open(timetable.next_attempt(failed).until)
@@ -136,7 +134,7 @@ def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
 
 def _first_requested_at(rotation: GovernedRotation) -> datetime:
     """Return the start of the attempt, or the end of the user's freeze if that is later."""
-    return max(rotation.started_at or rotation.now, rotation.pool.freeze)
+    return max(rotation.began, rotation.pool.freeze)
 
 
 def _missing_since(rotation: GovernedRotation) -> datetime:
@@ -190,7 +188,7 @@ def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredP
     refusal = create_guard(pool, current_claim, claim.name, claim.uid)
     if refusal is not None or pool is None or current_claim is None:
         return DesiredPlaceholder(None, refusal or Reason.CLAIM_GONE, refused=True)
-    node = rotation.reader.node(current_claim.node_name) if current_claim.node_name else None
+    node = rotation.reader.node(current_claim.node_name)
     if node is None:
         return DesiredPlaceholder(None, Reason.CANDIDATE_NODE_GONE)
     # Wait until the old Node is cordoned or has the `avoid` label. A cordoned Node accepts no new Pods, so
@@ -238,10 +236,8 @@ def _new_placeholder(
 
 def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> PlaceholderContext:
     view = rotation.view
-    rejected = [
-        node for node in view.obs.all_nodes if node.avoided and marked_for(node, claim.name)
-    ]
-    new = [n for n in rejected if (own := view.claim_of(n)) and created_during_attempt(own, claim)]
+    rejected = rotation.rejected_nodes
+    new = rotation.were_launched(rejected)
     expiring_hosts = near_deadline_hosts(rotation.planning, claim.name)
     return PlaceholderContext(
         (claim.hostname or claim.node_name, *expiring_hosts),

@@ -136,10 +136,11 @@ class _Pull:
     def _next_state(self, record: PullRecord) -> tuple[PullRecord, Manifest | None]:
         """Return the record that follows from the pre-pull Pod's status, and the Pod to list."""
         pod = self._rotation.reader.placeholder(pre_pull_name_for(self._rotation.claim.name))
-        usable = pod is not None and not pod.deleting and pod.node_name == self._host.name
-        status = pod.pull_status if pod is not None and usable else None
+        status = None
         if pod is not None:
             record = replace(record, requested=None)
+            if not pod.deleting and pod.node_name == self._host.name:
+                status = pod.pull_status
         if status is not None and status.reason in _PULLED:
             pulled = {*record.pulled, *images_in(status)} & self._images.wanted.keys()
             deferred = tuple(key for key in record.deferred if key not in pulled)

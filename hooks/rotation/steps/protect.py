@@ -121,12 +121,7 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
     timetable = successors_timetable(pool, view.obs.policies, rotation.policy, view.now)
     if not is_successor_due(timetable, owner, claim, view.now, soon_ahead):
         cause = rotation.objection.cause if rotation.objection else None
-    rejected = (
-        view.claim_of(n) for n in view.obs.all_nodes if n.avoided and marked_for(n, claim.name)
-    )
-    rejected_new_node = any(
-        other is not None and created_during_attempt(other, claim) for other in rejected
-    )
+    rejected_new_node = bool(rotation.were_launched(rotation.rejected_nodes))
     # A Node that was provisioned during this attempt is kept while it may still be starting up. An attempt
     # also rejects at most one such Node. Otherwise a fault that all new Nodes share would make Karpenter
     # provision one after another.
@@ -162,8 +157,8 @@ def record_freeze(rotation: Rotation) -> Changes:
     """
     # If a paused attempt times out, the timeout is not a failure. The record is needed because a hold, or a
     # `freeze` annotation that the user has removed, leaves no other trace.
-    started_at = rotation.started_at
-    if started_at is None or not rotation.view.is_paused or rotation.claim.was_frozen:
+    started_at = rotation.began
+    if not rotation.view.is_paused or rotation.claim.was_frozen:
         return {}
     # A pause in the first minute of the attempt is not recorded.
     is_late = rotation.now - started_at >= DEFAULT_RESYNC_DELAY

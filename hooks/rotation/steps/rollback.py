@@ -105,7 +105,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
             Reason.WITHDRAWING,
             reason.value,
             claim.name,
-            writes=(rotation.patch(change),) if change else (),
+            writes=rotation.patches(change),
             resync_after=SHORT_RESYNC_DELAY,
         )
     # A timeout does not count as a failure if a freeze, a hold or another rotation caused it. The attempt
@@ -127,11 +127,32 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     if reason in _CANCELLATIONS:
         text = _explain_cancellation(reason, claim)
         return postpone_attempt(rotation, reason, text, needs_successor=False)
+    return _end_attempt(rotation, reason)
+
+
+def _end_attempt(rotation: GovernedRotation, reason: Reason) -> Decision:
+    """Return the changes that postpone the attempt if only its delete had to wait, and else fail it."""
+    claim = rotation.claim
     cleanup = unused_node_deletions(rotation.view.obs, claim, rotation.policy)
-    if rotation.failed_pull is not None and not rotation.aborted:
+    if rotation.aborted:
+        return fail_attempt(rotation, Step.ROLL_BACK, reason, _ABORTS[reason], cleanup)
+    if rotation.failed_pull is not None:
         text = _explain_failed_pull(rotation.failed_pull.detail)
         return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
-    return _end_overdue_or_aborted(rotation, reason, cleanup)
+    # A postponed attempt would start again at once, and cordon the primary's node over and over.
+    if text := _explain_missing_failover(rotation):
+        return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
+    wait = _reason_to_wait(rotation) if claim.surge_claim else None
+    if wait is not None:
+        text = f"{_POSTPONED}. {wait.detail}"
+        # Only another rotation is sure to end soon. In the other cases the successor would stand idle.
+        soon = wait.reason is Reason.WORKLOAD_BUSY
+        return postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
+    if claim.waited_attempt == claim.started_at:
+        return postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
+    cause = _cause_of_timeout(rotation)
+    text = _explain_timeout(rotation, cause)
+    return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup, cause=cause)
 
 
 def _explain_cancellation(reason: Reason, claim: Claim) -> str:
@@ -144,29 +165,6 @@ def _explain_cancellation(reason: Reason, claim: Claim) -> str:
     return _CANCELLATIONS[reason]
 
 
-def _end_overdue_or_aborted(
-    rotation: GovernedRotation, reason: Reason, cleanup: tuple[Write, ...]
-) -> Decision:
-    """Return the changes that postpone the attempt if only its delete had to wait, and else fail it."""
-    claim = rotation.claim
-    # A postponed attempt would start again at once, and cordon the primary's node over and over.
-    if text := _explain_missing_failover(rotation):
-        return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
-    wait = _reason_to_wait(rotation) if claim.surge_claim and not rotation.aborted else None
-    if wait is not None:
-        text = f"{_POSTPONED}. {wait.detail}"
-        # Only another rotation is sure to end soon. In the other cases the successor would stand idle.
-        soon = wait.reason is Reason.WORKLOAD_BUSY
-        return postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
-    if not rotation.aborted and claim.waited_attempt == claim.started_at:
-        return postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
-    if rotation.aborted:
-        return fail_attempt(rotation, Step.ROLL_BACK, reason, _ABORTS[reason], cleanup)
-    cause = _cause_of_timeout(rotation)
-    text = _explain_timeout(rotation, cause)
-    return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup, cause=cause)
-
-
 def abort_fallback(rotation: GovernedRotation) -> Decision:
     """Record a failed attempt, because the user aborted a rotation that would delete the old node first."""
     # The recorded failure delays the next attempt for the old NodeClaim, as a timeout does. Without that
@@ -177,7 +175,7 @@ def abort_fallback(rotation: GovernedRotation) -> Decision:
 
 def retry(rotation: GovernedRotation) -> Decision:
     """Start a new attempt to rotate a NodeClaim whose last attempt failed."""
-    unreported = _unreported_failure(rotation) or ()
+    unreported = _unreported_failure(rotation)
     # The new start time gives the attempt the policy's full readyTimeout to get a new node.
     changes: Changes = {
         names.STATE: ClaimState.PENDING,
@@ -200,7 +198,7 @@ def retry(rotation: GovernedRotation) -> Decision:
 def rest(rotation: GovernedRotation) -> Decision:
     """End a failed rotation that cannot be retried yet, so that the NodePool can rotate another node."""
     claim = rotation.claim
-    unreported = _unreported_failure(rotation) or ()
+    unreported = _unreported_failure(rotation)
     annotations = clear_rotation(rotation.lane)
     # Advance the NodePool's `last-failure-at` to the time of the failure, and never move it back, so that
     # the policy's failurePause always applies.
@@ -349,7 +347,7 @@ def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
 def _explain_missing_failover(rotation: GovernedRotation) -> str:
     """Return the message for an attempt that had a successor and timed out for a failover, or else ""."""
     claim = rotation.claim
-    if rotation.aborted or not claim.failovers or not claim.surge_claim:
+    if not claim.failovers or not claim.surge_claim:
         return ""
     missing = ""
     with suppress(ReadError):
@@ -405,7 +403,7 @@ def _pause_during_attempt(rotation: GovernedRotation) -> Reason | None:
     """Return whether a freeze or a hold has paused rotations during a part of this attempt, or None."""
     if pause := rotation.view.pause_reason:
         return pause
-    if rotation.pool.is_frozen(rotation.started_at or rotation.now):
+    if rotation.pool.is_frozen(rotation.began):
         return Reason.FROZEN
     if not rotation.claim.was_frozen:
         return None
@@ -445,8 +443,8 @@ def _failure_line(
     return LogLine("attempt failed", fields, once=announce.name, warning=True)
 
 
-def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine] | None:
-    """Return the Event and log line for a failed attempt that may not have been reported yet, or None.
+def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine] | tuple[()]:
+    """Return the Event and log line for a failed attempt that may not have been reported yet, if any.
 
     A failure stays unreported if a sync marks the NodeClaim ``failed`` and then crashes.
     """
@@ -454,7 +452,7 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     last = rotation.pool.last_failure_at
     failed_at = claim.failed_at
     if failed_at == ALWAYS or names.LAST_FAILURE_AT in dict(rotation.pool.invalid_values):
-        return None
+        return ()
     # Another lane may have written last-failure-at. In that case, try the Event again for a while: its
     # fixed name prevents the failure from being counted twice.
     recent = rotation.now - failed_at <= EVENT_REPEAT_PERIOD
@@ -464,11 +462,11 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     reported = last >= failed_at and not in_doubt
     # A failure that starts no pause leaves no trace on the NodePool, so it is always in doubt for a while.
     if reported if _pauses_pool(claim) else not recent:
-        return None
+        return ()
     count = claim.failed_attempts
     if count < 1:
         # The cleanup of orphaned annotations marked the NodeClaim failed, which is not a failed attempt.
-        return None
+        return ()
     why = (
         "The attempt was rolled back, and noderotation will try again later. Check the"
         " NodeClaim's earlier Events for the cause"

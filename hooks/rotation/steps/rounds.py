@@ -7,10 +7,11 @@ from hooks.rotation.checks.may_move.rounds import forbids_old_instance_type, nex
 from hooks.rotation.checks.may_write.new_nodes import is_node_launched_for
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, Step
-from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.durations import NEVER, format_timestamp
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.governance import may_move_pods
 from hooks.rotation.state.annotations import Changes, clear_delete_decision, record_attempt_end
 
 
@@ -19,38 +20,33 @@ def is_for_another_round_size(rotation: GovernedRotation, pod: Pod) -> bool:
     return pod.labels.get(names.ROUND_DIVISOR, "1") != str(rotation.claim.round_divisor)
 
 
-def round_deadline(rotation: GovernedRotation) -> datetime | None:
-    """Return when the round is made smaller unless Karpenter has launched a node, or None if it never is."""
-    pod = rotation.view.pod
+def round_deadline(rotation: GovernedRotation) -> datetime:
+    """Return when the round is made smaller unless Karpenter has launched a node, or NEVER."""
+    pod = rotation.view.waiting_pod
     node = rotation.view.node_named(rotation.claim.node_name)
-    if pod is None or pod.node_name or node is None or not _may_move_in_rounds(rotation):
-        return None
+    if pod is None or node is None or not may_move_pods(rotation.policy, rotation.pool):
+        return NEVER
     if not any(forbids_old_instance_type(e, node) for e in rotation.pools_for_successor(node)):
-        return None
+        return NEVER
     if is_for_another_round_size(rotation, pod):
-        return None
+        return NEVER
     return rotation.launch_deadline(pod)
 
 
 def record_round_size(rotation: GovernedRotation) -> Changes:
     """Return the change to the old NodeClaim that halves the round, if Karpenter has had its time."""
     claim = rotation.claim
-    if claim.round_divisor > 1 and not _may_move_in_rounds(rotation):
+    if claim.round_divisor > 1 and not may_move_pods(rotation.policy, rotation.pool):
         # A drain takes all Pods at once, so the placeholder Pod must reserve capacity for all of them.
         return {names.ROUND_DIVISOR: None}
     pod = rotation.view.pod
     node = rotation.view.node_named(claim.node_name)
-    given_up_at = round_deadline(rotation)
-    if pod is None or node is None or given_up_at is None or rotation.now < given_up_at:
+    if pod is None or node is None or rotation.now < round_deadline(rotation):
         return {}
     if is_node_launched_for(pod, rotation.view.obs, rotation.reader, claim):
         return {}
     divisor = next_divisor(rotation.reader, claim, node)
     return {} if divisor is None else {names.ROUND_DIVISOR: str(divisor)}
-
-
-def _may_move_in_rounds(rotation: GovernedRotation) -> bool:
-    return rotation.policy.move_first and not rotation.pool.move_problem
 
 
 def next_round(rotation: GovernedRotation) -> Decision:

@@ -9,7 +9,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.may_write.new_nodes import has_launched_node
 from hooks.rotation.context import GovernedRotation
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.state.annotations import Changes
 from hooks.rotation.successor.larger_node import TentativeSize
@@ -25,22 +25,20 @@ def waits_for_spread(pod: Pod) -> bool:
     return names.KEEPS_SPREAD in pod.labels and not pod.node_name and not is_larger
 
 
-def spread_deadline(rotation: GovernedRotation) -> datetime | None:
-    """Return when the placeholder Pod stops requiring the preferred spread, if it waits for that."""
+def spread_deadline(rotation: GovernedRotation) -> datetime:
+    """Return when the placeholder Pod stops requiring the preferred spread, or NEVER."""
     pod = rotation.view.pod
     if pod is None or not waits_for_spread(pod):
-        return None
+        return NEVER
     launched_by = rotation.launch_deadline(pod)
     if not has_launched_node(rotation.view.obs, rotation.claim):
         return launched_by
-    started_at = rotation.started_at or rotation.now
-    started_by = add_clamped(started_at, rotation.policy.ready_timeout * _STARTUP_SHARE)
+    started_by = add_clamped(rotation.began, rotation.policy.ready_timeout * _STARTUP_SHARE)
     return max(launched_by, started_by)
 
 
 def record_relaxed_spread(rotation: GovernedRotation) -> Changes:
     """Return the change to the old NodeClaim that records that this attempt does without the spread."""
-    given_up_at = spread_deadline(rotation)
-    if given_up_at is None or rotation.now < given_up_at or rotation.claim.spread_relaxed:
+    if rotation.now < spread_deadline(rotation) or rotation.claim.spread_relaxed:
         return {}
     return {names.SPREAD_RELAXED: names.TRUE}

@@ -29,6 +29,7 @@ from hooks.rotation.model.durations import (
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.policy import Cordon
+from hooks.rotation.model.reader import read_again
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import deadline
@@ -50,7 +51,7 @@ from hooks.rotation.state.annotations import (
     record_delete_decision,
     reserve_workloads,
 )
-from hooks.rotation.state.records import to_annotation
+from hooks.rotation.state.records import annotation_or_removal
 from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.steps.deregistration import advance_deregistration
 from hooks.rotation.steps.placeholder import (
@@ -82,7 +83,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     claim = rotation.claim
     now = rotation.now
     view = rotation.view
-    started_at = rotation.started_at or now
+    started_at = rotation.began
     rejection = reject_unsuitable_successor(rotation)
     # Every sync restores missing annotations on the NodeClaim, such as `state: pending`. That write comes
     # before the cordon, because it records the failovers that the cordon may cause.
@@ -105,14 +106,13 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     if reason is Reason.ON_HOLD and view.pool.hold is not None:
         detail = view.pool.hold.message
     reason, detail = explain_slow_surge(rotation, reason, detail, started_at)
-    frozen_until = view.pool.freeze
     resync_times = (
         _after_timeout(rotation, started_at),
         placeholder_creation_deadline(rotation),
         larger_node_deadline(rotation),
         spread_deadline(rotation),
         round_deadline(rotation),
-        frozen_until,
+        view.pool.freeze,
         pull.ends_at,
         deregistered_by,
         now + _poll_delay(rotation, reason, started_at) if detail else None,
@@ -225,7 +225,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         rotation.departures,
     )
     if move is not None or names.MOVING in rotation.lane.leftovers:
-        reserved[names.MOVING] = None if move is None else to_annotation(move)
+        reserved[names.MOVING] = annotation_or_removal(move)
     if rotation.will_move_pods:
         reserved[names.MOVES_FIRST] = names.TRUE
     warnings: tuple[Write, ...] = ()
@@ -238,9 +238,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         Step.DECIDE_DELETE,
         Reason.SURGE_READY,
         claim=rotation.claim.name,
-        writes=((rotation.patch(change),) if change else ())
-        + protect_successor(rotation)
-        + warnings,
+        writes=rotation.patches(change) + protect_successor(rotation) + warnings,
         # The NodeClaim is deleted only once a sync request shows that this decision has been persisted.
         annotations=record_delete_decision(rotation.lane, started_at, rotation.now) | reserved,
         placeholder=rotation.view.kept_placeholder,
@@ -268,11 +266,10 @@ def begin_again(rotation: GovernedRotation) -> Decision:
 def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reason) -> Decision:
     """Call off the deletion of the old NodeClaim, by removing the NodePool annotations that announce it."""
     claim = rotation.claim
-    current = rotation.reader.claim(claim.name)
+    current = read_again(rotation.reader, claim)
     # Change nothing if the API server shows that the old NodeClaim is gone or is being deleted, or that its
     # `state` annotation differs from the sync request.
-    unchanged = current is not None and (current.uid, current.state) == (claim.uid, claim.state)
-    if current is None or current.deleting or not unchanged:
+    if current is None or current.deleting or current.state != claim.state:
         return rotation.view.stop(Reason.STATE_CHANGED)
     return Decision(
         step,
@@ -317,7 +314,7 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
         # An attempt that inherits a placeholder Pod records its successor one sync after reporting its
         # start.
         changes |= record_successor(rotation)
-    return (rotation.patch(changes),) if changes else ()
+    return rotation.patches(changes)
 
 
 def candidate_selected_line(

@@ -62,7 +62,7 @@ def larger_requests(
 
     ``required`` is the placeholder Pod's node affinity.
     """
-    planned = claim.allocatable or {}
+    planned = claim.allocatable
     raised: Resources = {}
     for cut in size.clamped.cuts:
         if cut.resource == PODS_RESOURCE:

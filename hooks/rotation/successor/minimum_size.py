@@ -82,7 +82,7 @@ def estimate_minimum_size(
 ) -> MinimumSize:
     """Return the smallest machine that probably has slots for ``pods``, which are all Pods on ``old``."""
     cpus = cpu_count(old)
-    old_slots = (old.allocatable or {}).get(PODS_RESOURCE)
+    old_slots = old.allocatable.get(PODS_RESOURCE)
     if cpus is None or not old_slots:
         return MinimumSize()
     requests, census = reschedulable_requests(pods)
@@ -111,7 +111,7 @@ def _on_ec2(old: Node, size_label: str, slots: Fraction, enis: Fraction) -> Mini
         if size.cpus <= cpus and old.labels[size_label] not in size.smaller_sizes
     ]
     # If the old node has fewer slots than is usual for its size, so will a smaller one.
-    scarcity = up_to_old[-1].pod_slots / (old.allocatable or {})[PODS_RESOURCE]
+    scarcity = up_to_old[-1].pod_slots / old.allocatable[PODS_RESOURCE]
     if scarcity > 1:
         slots *= min(scarcity, _MOST_SLOTS_RESERVED)
     is_flex = "-flex." in old.labels.get(names.INSTANCE_TYPE_LABEL, "")

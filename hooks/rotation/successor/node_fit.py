@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from fractions import Fraction
 from itertools import product
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.nodes import Node
@@ -29,6 +30,8 @@ from hooks.rotation.successor.pod_requests import (
     total_requests,
 )
 from hooks.rotation.successor.taints import first_untolerated_taint
+
+_NONE: Final[Resources] = frozendict()
 
 
 class AvoidReason(StrEnum):
@@ -86,8 +89,8 @@ def first_fit_failure(
     moving_pods: Sequence[Pod],
     old: Node,
     host: Host,
-    shortfall: Resources | None = None,
-    devices: Resources | None = None,
+    shortfall: Resources = _NONE,
+    devices: Resources = _NONE,
 ) -> FitFailure | None:
     """Return which of the old node's Pods is the first not to fit on the new node ``host``, and why.
 
@@ -97,15 +100,13 @@ def first_fit_failure(
     host_pods = _occupants(host)
     checks = (
         _check_taints_and_labels(moving_pods, old, host.node, host_pods),
-        _check_pod_slots(
-            moving_pods, host.node, host_pods, int((shortfall or {}).get(PODS_RESOURCE, 0))
-        ),
+        _check_pod_slots(moving_pods, host.node, host_pods, int(shortfall.get(PODS_RESOURCE, 0))),
         _check_volumes(moving_pods, host.volume_limits, host_pods),
         _check_host_ports(moving_pods, host_pods),
         _check_claimed_devices(moving_pods, host_pods),
         _check_anti_affinity(moving_pods, host.node, host_pods),
         _check_affinity_and_spread(moving_pods, host_pods),
-        _check_resources(moving_pods, host.node, host_pods, shortfall or {}, devices or {}),
+        _check_resources(moving_pods, host.node, host_pods, shortfall, devices),
     )
     return next((problem for check in checks for problem in check), None)
 
@@ -152,7 +153,7 @@ def _check_pod_slots(
 
     ``host`` is the new node. ``shortfall`` is how many Pods above the maximum this check tolerates.
     """
-    slots = (host.allocatable or {}).get(PODS_RESOURCE)
+    slots = host.allocatable.get(PODS_RESOURCE)
     free = len(moving_pods) if slots is None else max(int(slots) - len(host_pods), 0)
     why = (
         f"would exceed the Node's limit of {slots} Pods (Pods to move: {len(moving_pods)}, free"
@@ -326,10 +327,7 @@ def _check_resources(
     """Yield a failure for each request of the old node's Pods, such as CPU, that the new node cannot meet."""
     zero = Fraction(0)
     used = total_requests(host_pods)
-    free = {
-        name: available - used.get(name, zero)
-        for name, available in (host.allocatable or {}).items()
-    }
+    free = {name: available - used.get(name, zero) for name, available in host.allocatable.items()}
     remaining = dict(free)
     for pod in moving_pods:
         for name, amount in sorted(effective_requests(pod).items()):
@@ -340,7 +338,7 @@ def _check_resources(
                 requested_text = format_quantity(amount)
                 available_text = format_quantity(max(available, zero))
                 # A device plugin advertises its resource only some time after the node has started.
-                advertised = (host.allocatable or {}).get(name, zero)
+                advertised = host.allocatable.get(name, zero)
                 absent = is_extended(name) and advertised < devices.get(name, 1)
                 cause = AvoidReason.UNPREPARED if absent else AvoidReason.OCCUPIED
                 if name in NETWORK_RESOURCES and not absent:

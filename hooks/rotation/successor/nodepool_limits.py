@@ -43,7 +43,7 @@ def instance_capacity(claim: Claim) -> Resources:
 
     Karpenter counts the capacity of the whole instance, regardless of what Pods request.
     """
-    return max_resources(claim.capacity or {}, claim.allocatable or {})
+    return max_resources(claim.capacity, claim.allocatable)
 
 
 def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
@@ -58,7 +58,7 @@ def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
 
 def has_no_room_for(pool: Pool, node: Node) -> bool:
     """Return whether the NodePool's limits leave no room for another node like ``node``."""
-    return bool(exceeded_limits(pool, with_minimum_cpus(pool, node.allocatable or {})))
+    return bool(exceeded_limits(pool, with_minimum_cpus(pool, node.allocatable)))
 
 
 def with_successors_of(pool: Pool, claims: Iterable[Claim]) -> Pool:
@@ -121,7 +121,7 @@ def _other_instance_sizes(
     The sizes come from the CPU counts in the NodePool's template, and from the NodePool's other NodeClaims.
     """
     capacity = instance_capacity(old)
-    allocatable = old.allocatable or {}
+    allocatable = old.allocatable
     cpu_requirements = (
         r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In"
     )

@@ -324,7 +324,7 @@ def _requests_forcing_new_node(claim: Claim, sizing: PlaceholderSize) -> Resourc
     """
     # A Pod cannot ask for a new node explicitly. It can only request more than the existing nodes have
     # free. So request 90% of the CPU that the old node has left after its DaemonSets.
-    free = (claim.allocatable or {}).get("cpu", 0) - sizing.daemons.get("cpu", 0)
+    free = claim.allocatable.get("cpu", 0) - sizing.daemons.get("cpu", 0)
     return {"cpu": Fraction(floor(free * _NEW_NODE_CPU_SHARE * 1000), 1000)} if free > 0 else {}
 
 

@@ -70,8 +70,8 @@ def compute_placeholder_size(
     # A device plugin that is restarting advertises less than the running Pods already have.
     in_use = total_requests(pod for pod in pods if pod.phase == "Running")
     devices = {name: amount for name, amount in in_use.items() if is_extended(name)}
-    actual = max_resources(node.allocatable or {}, devices)
-    planned = claim.allocatable or {}
+    actual = max_resources(node.allocatable, devices)
+    planned = claim.allocatable
     reduced, clamped = clamp_requests(
         {**wanted, PODS_RESOURCE: Fraction(census.counted)},
         {**daemons, PODS_RESOURCE: Fraction(len(daemon_requests(pods, expected_daemons)))},
@@ -211,8 +211,8 @@ class ClampResult:
 def clamp_requests(
     wanted: Resources,
     daemons: Resources,
-    planned: Resources | None,
-    actual: Resources | None,
+    planned: Resources,
+    actual: Resources,
 ) -> tuple[Resources, ClampResult]:
     """Reduce the placeholder Pod's ``wanted`` requests to what a new node has left after its DaemonSets.
 
@@ -221,8 +221,6 @@ def clamp_requests(
     """
     # The new node is assumed to have the old instance type. `daemons` is what the DaemonSets request. A
     # resource missing from `planned` is not capped.
-    planned = planned or {}
-    actual = actual or {}
     cuts: tuple[ClampedResource, ...] = ()
     for name in sorted(wanted.keys() & planned.keys()):
         limit = max(planned[name] - daemons.get(name, _ZERO), _ZERO)

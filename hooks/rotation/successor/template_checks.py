@@ -85,7 +85,7 @@ def find_template_problem(
         )
     )
     (_, max_cpus) = cpu_count_range(pool)
-    old_cpus = ceil((old.allocatable or {}).get("cpu", 0))
+    old_cpus = ceil(old.allocatable.get("cpu", 0))
     if problem or max_cpus is None or max_cpus > old_cpus:
         return problem
     # `daemon_sets` is called only here, when the new node's CPU count has to be checked.

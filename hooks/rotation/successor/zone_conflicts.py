@@ -26,9 +26,11 @@ def zone_conflict(
         # and the Node of every replica would be read.
         for term in (t for t in other.anti_affinity if t.topology_key != names.HOSTNAME_LABEL):
             pod = next((p for p in moving_pods if term_matches_pod(term, p, doubt=True)), None)
-            node = None if pod is None else reader.node(other.node_name)
+            if pod is None:
+                continue
+            node = reader.node(other.node_name)
             domain = None if node is None else node.labels.get(term.topology_key)
-            if pod is not None and domain and domain == host.labels.get(term.topology_key):
+            if domain and domain == host.labels.get(term.topology_key):
                 why = f"is kept out of {domain} by the anti-affinity of Pod {other.key}"
                 return FitFailure(pod, AvoidReason.ZONE, why)
     return None

@@ -77,7 +77,7 @@ def _trial_of(record: VerificationRecord) -> Trial:
 
 def _is_not_ready(view: View, name: str, trial: Trial | None) -> bool:
     """Return whether the Node has turned NotReady, although it is not being removed."""
-    node = view.reader.node(name) if name else None
+    node = view.reader.node(name)
     if node is None:
         return False
     claim = view.claim_of(node)
@@ -90,7 +90,7 @@ def _is_not_ready(view: View, name: str, trial: Trial | None) -> bool:
 
 def _unjoined_nodes(view: View, policy: Policy, trial: Trial | None) -> Halt | None:
     """Return a halt if two nodes of a new image or node class have failed to join, and none is Ready."""
-    old = [c for c in view.obs.claims if c.drifted and c.ready and not c.deleting]
+    old = [claim for claim in view.obs.drifted_claims if claim.ready]
     if not old:
         return None
     working = {_machine_of(claim.revision) for claim in view.obs.claims if claim.ready}

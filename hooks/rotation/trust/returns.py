@@ -107,8 +107,8 @@ def _kept_returns(view: View) -> list[Return]:
 
 
 def _is_current(view: View, entry: Return, down: Mapping[Workload, bool]) -> bool:
-    claim = view.claim_named(entry.claim)
-    if claim is None or claim.deleting:
+    claim = view.remaining_claim(entry.claim)
+    if claim is None:
         return False
     # Such a workload still runs only on its old node, whatever becomes of the revision.
     if entry.is_own_fault:
@@ -165,8 +165,7 @@ def returns_in_progress(view: View) -> Iterator[Return]:
 def _updated(view: View, entry: Return) -> Return:
     """Return the entry without what no longer applies to its successor and to that node's revision."""
     obs = view.obs.of_pool(entry.pool)
-    claims = [claim for claim in obs.claims if not claim.deleting]
-    if not any(claim.node_name == entry.settled_on for claim in claims):
+    if not any(claim.node_name == entry.settled_on for claim in obs.remaining_claims):
         entry = replace(entry, settled_on="")
     # Until then, consolidation must not fill the node.
     causes = {each.points_to for each in entry.failures}

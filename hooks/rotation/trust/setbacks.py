@@ -18,7 +18,7 @@ from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.reports.events import event_name
 from hooks.rotation.reports.safety_events import failed_trial_event, not_recovered_event
 from hooks.rotation.state.halt import halt_of
-from hooks.rotation.state.records import to_annotation
+from hooks.rotation.state.records import annotation_or_removal, to_annotation
 from hooks.rotation.trust.halt import first_deadline, is_still_broken, review_halt
 from hooks.rotation.trust.halt_handover import halt_to_take_over
 from hooks.rotation.trust.trial import review_trial
@@ -78,12 +78,12 @@ def _store(view: View, halt: Halt | None, broken: Sequence[Broken], trial: Trial
     changes: dict[str, str | None] = dict.fromkeys(pool.former_keys)
     unrecovered = Unrecovered(tuple(broken[-_MAX_BROKEN:]))
     if halt != pool.halt:
-        changes[names.VERIFICATION_FAILED] = None if halt is None else to_annotation(halt)
+        changes[names.VERIFICATION_FAILED] = annotation_or_removal(halt)
     if unrecovered != pool.unrecovered:
         changes[names.UNRECOVERED] = to_annotation(unrecovered) if unrecovered.broken else None
     # A damaged record may have named faulty nodes, so only `resume` removes it.
     if (trial != pool.trial or pool.former_keys) and names.TRIAL not in dict(pool.invalid_records):
-        changes[names.TRIAL] = None if trial is None else to_annotation(trial)
+        changes[names.TRIAL] = annotation_or_removal(trial)
     return Upkeep(changes)
 
 

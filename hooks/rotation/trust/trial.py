@@ -181,7 +181,7 @@ def _versions_on_old_nodes(view: View, trial: Trial, turn: int) -> str:
 
 
 def _old_claims(view: View) -> list[Claim]:
-    old = (c for c in view.obs.claims if c.drifted and c.node_name and not c.deleting)
+    old = (claim for claim in view.obs.drifted_claims if claim.node_name)
     return sorted(old, key=lambda claim: (claim.created, claim.name))
 
 
@@ -252,7 +252,7 @@ def _start_of_rollout(view: View, old: Sequence[Claim]) -> datetime:
         return NEVER
     # Karpenter takes minutes to notice a new image, which the nodes that it launches meanwhile have.
     start = min(known(claim.drifted_at) or claim.created for claim in old) - EARLY_DRIFT
-    current = [claim for claim in view.obs.claims if claim.registered and not claim.drifted]
+    current = [claim for claim in view.obs.claims if claim.shows_next_revision]
     before = {claim.revision for claim in current if claim.created < start}
     return NEVER if before and before.issuperset(claim.revision for claim in current) else start
 

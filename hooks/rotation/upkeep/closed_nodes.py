@@ -58,7 +58,7 @@ def nodes_to_keep_closed(view: View, decision: Decision) -> tuple[dict[str, Clos
         others = dict(_still_closed_for_moves(view, decision)) | dict(_for_halt(view))
         wanted = dict(_for_healing(view)) | others | wanted
     unexplained = [
-        n for n in view.obs.nodes if n.closed and n.closed_for is None and n.name not in wanted
+        n for n in view.obs.closed_nodes.values() if n.closed_for is None and n.name not in wanted
     ]
     jobs = plan_for_jobs(view, decision, unexplained)
     return dict.fromkeys(jobs.closed, Closing(Purpose.JOBS)) | wanted, jobs
@@ -66,8 +66,8 @@ def nodes_to_keep_closed(view: View, decision: Decision) -> tuple[dict[str, Clos
 
 def _closed_nodes(view: View) -> Iterator[Node]:
     """Yield the NodePool's closed Nodes, and those that its moves have closed in other NodePools."""
-    yield from (node for node in view.obs.nodes if node.closed)
-    for other in view.obs.other_pools or ():
+    yield from view.obs.closed_nodes.values()
+    for other in view.obs.other_pools:
         yield from (node for node in other.nodes if _is_own_claim(view, node.closed_for))
 
 
@@ -155,7 +155,7 @@ def _keeps_closed(view: View, name: str, node: Node) -> bool:
 
 def _for_healing(view: View) -> Iterator[tuple[str, Closing]]:
     """Yield the Nodes that healing keeps closed. One sync closes and reopens only a few."""
-    closed = {node.name: node for node in view.obs.nodes if node.closed}
+    closed = view.obs.closed_nodes
     wanted = {claim.node_name: claim.name for claim in claims_to_close(view.obs)}
     # A Node whose closing was refused within the last minute is in `examined`.
     to_close = [n for n in wanted if n not in closed and cache_key(n) not in view.obs.examined]

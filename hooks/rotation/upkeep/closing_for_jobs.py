@@ -98,11 +98,7 @@ def _taking_pods_back(view: View, decision: Decision, closed: list[Node]) -> lis
 def _held_up_by_jobs(view: View, decision: Decision) -> list[Claim]:
     """Return the NodeClaims whose rotation may be waiting for Jobs, most urgent first."""
     results = {**view.obs.examined, **decision.examined}
-    uids = {
-        uid
-        for uid, result in results.items()
-        if (why := result.blocker or result.hazard) and why.awaits_jobs
-    }
+    uids = {uid for uid, result in results.items() if (why := result.obstacle) and why.awaits_jobs}
     name = decision.claim if decision.reason in JOB_REASONS else None
     claims = view.obs.claims if uids or name else ()
     return sorted((c for c in claims if c.uid in uids or c.name == name), key=order_key)
@@ -139,7 +135,7 @@ class _Review:
         self._lanes = {lane.anchor: lane for lane in view.pool.active_lanes}
         # A surge changes the number of NodeClaims. The limit for closing counts neither the old nodes nor
         # those being deleted, and the limit for staying closed counts both.
-        staying = sum(not c.deleting and c.name not in self._lanes for c in view.obs.claims)
+        staying = sum(claim.name not in self._lanes for claim in view.obs.remaining_claims)
         self._limit = max_closed_nodes(jobs, staying)
         self._next_closing: datetime | None = None
 
@@ -168,11 +164,11 @@ class _Review:
     # --- Reopening. ---
 
     def _why_reopen(self, node: Node) -> str:
-        claim = self._view.claim_of(node)
+        claim = self._idle_claim_of(node)
         since = closed_since(node)
         if since is None:
             return "its taint, label or annotation was changed"
-        if claim is None or claim.deleting or claim.name in self._lanes:
+        if claim is None:
             # The Node stays closed through its rotation, and until it is gone.
             return ""
         if has_no_room_for(self._view.pool, node):
@@ -202,9 +198,13 @@ class _Review:
     def _waiting(self) -> Iterator[tuple[Node, Claim]]:
         """Yield the closed Nodes whose rotation has not started, with their NodeClaims."""
         for node in self._closed:
-            claim = self._view.claim_of(node)
-            if claim is not None and not claim.deleting and claim.name not in self._lanes:
+            if claim := self._idle_claim_of(node):
                 yield node, claim
+
+    def _idle_claim_of(self, node: Node) -> Claim | None:
+        """Return the Node's NodeClaim, or None if that is being rotated or deleted."""
+        claim = self._view.claim_of(node)
+        return None if claim is None or claim.deleting or claim.name in self._lanes else claim
 
     def _surplus(self) -> dict[str, str]:
         """Return the least urgent of the closed Nodes that exceed ``maxClosedNodes``, with the reason."""
@@ -267,9 +267,9 @@ class _Review:
         """Yield the NodeClaims being rotated, and then those whose turn is within ``closeBefore``."""
         checks = self._checks
         for name, lane in self._lanes.items():
-            claim = self._view.claim_named(name)
+            claim = self._view.remaining_claim(name)
             # With `cordon: WhenReady`, Jobs can still arrive during the surge.
-            if claim is not None and not claim.deleting and not lane.delete_decided:
+            if claim is not None and not lane.delete_decided:
                 yield claim, checks.get(claim)
         # A node that will be skipped does not delay the nodes behind it. Those that are known are taken
         # out at once, so that the queue is computed again only after a read.

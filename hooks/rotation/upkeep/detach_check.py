@@ -59,7 +59,7 @@ def _test_again(view: View, key: str) -> str:
 def _on_skipped_nodes(view: View, safety: Safety, decision: Decision) -> Iterator[tuple[str, str]]:
     for claim in view.obs.claims:
         result = decision.examined.get(claim.uid)
-        blocker = result and (result.blocker or result.hazard)
+        blocker = result and result.obstacle
         if not blocker or blocker.reason not in _PDB_REASONS:
             continue
         for pod in view.reader.pods_on(claim.node_name):

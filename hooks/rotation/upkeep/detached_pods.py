@@ -59,7 +59,7 @@ def _is_healing(view: View) -> bool:
 
 
 def _running_move(lane: Lane, claim: Claim | None) -> MoveState | None:
-    if claim is None or claim.deleting or lane.anchor != claim.name or not lane.delete_decided:
+    if claim is None or claim.deleting or not lane.delete_decided:
         return None
     return claim.move if isinstance(claim.move, MoveState) and not claim.move.ended else None
 

@@ -31,8 +31,8 @@ def review_permissions(view: View) -> Upkeep:
         return Upkeep({names.MOVE_CHECK: None} if pool.move_check else {})
     if pool.move_check == names.MOVE_CHECK_PASSED:
         return Upkeep()
-    closed = {node.name for node in view.obs.nodes if node.closed}
-    nodes = (claim.node_name for claim in view.obs.claims if claim.ready and not claim.deleting)
+    closed = view.obs.closed_nodes
+    nodes = (claim.node_name for claim in view.obs.remaining_claims if claim.ready)
     node = next((name for name in nodes if name and name not in closed), None)
     changes: Changes = {}
     if node is not None:

@@ -21,7 +21,6 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
-from hooks.rotation.model.selectors import Selector
 
 FAILOVER_ADVICE: Final = (
     "Check that the database's replicas are healthy, and that its operator fails over when a node is"
@@ -101,7 +100,7 @@ def _failover_problems(reader: Reader, budget: Budget, node: str) -> list[str]:
 
 
 def _problems_of_role(reader: Reader, budget: Budget, node: str) -> Iterator[str]:
-    holders = reader.active_pods(budget.namespace, budget.selector or Selector())
+    holders = reader.active_pods(budget.namespace, budget.selector)
     if not holders:
         yield f"no Pod has the primary role that PodDisruptionBudget {budget.key} protects"
     for pod in holders:

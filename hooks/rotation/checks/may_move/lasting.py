@@ -9,18 +9,17 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from hooks import names
-from hooks.rotation.health.controllers import read_health, workloads_of_pods
+from hooks.rotation.health.controllers import controller_of, read_health, workloads_of_pods
 from hooks.rotation.health.shortages import short_since
-from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped, known
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped, known
 from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Autoscaler, Budget, Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import Workload
-from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.calendar import calendar_of
-from hooks.rotation.policy.schedule import deadline, drift_deadline, duration_or_none
+from hooks.rotation.policy.schedule import deadline, drift_deadline, grace_of
 from hooks.rotation.policy.timetable import last_start
 from hooks.rotation.policy.windows import window_figures
 
@@ -79,7 +78,7 @@ def outlook_of_job(policy: Policy, claim: Claim, started: datetime, now: datetim
 
 def forced_by_karpenter(claim: Claim) -> datetime:
     """Return when the last Pod is stopped if Karpenter expires the node."""
-    grace = duration_or_none(claim.termination_grace_period) or ZERO
+    grace = grace_of(claim)
     return add_clamped(deadline(claim), grace)
 
 
@@ -106,7 +105,7 @@ def _outlook_as_written(reader: Reader, budget: Budget) -> Outlook:
     recovers = "the PodDisruptionBudget allows an eviction again when its workload has recovered"
     if not budget.never_allows:
         return outlook_of_age(changed, recovers)
-    pods = reader.active_pods(budget.namespace, budget.selector or Selector())
+    pods = reader.active_pods(budget.namespace, budget.selector)
     if not budget.opens_with_more_pods:
         # Neither a recovery nor scaling opens such a PDB. The extra Pod of a rollout can open it for a
         # moment, so its condition may be younger than its settings.
@@ -138,5 +137,5 @@ def _scales(reader: Reader, autoscaler: Autoscaler, workload: Workload) -> bool:
     target = (autoscaler.target_kind, autoscaler.target_name)
     if target == (workload.kind, workload.name):
         return True
-    controller = None if workload.labels is not None else reader.controller(*workload.identity)
+    controller = controller_of(reader, workload)
     return controller is not None and controller.owner == target

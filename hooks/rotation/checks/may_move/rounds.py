@@ -89,9 +89,7 @@ def _later_pods(
     queue = sorted(
         reschedulable_pods(pods), key=lambda p: (p.key not in movable, p.critical, p.key)
     )
-    limits = {
-        name: size * _USABLE_SHARE / divisor for name, size in (node.allocatable or {}).items()
-    }
+    limits = {name: size * _USABLE_SHARE / divisor for name, size in node.allocatable.items()}
     taken = [*(pod for pod in pods if pod.is_daemon), *queue[:1]]
     later: list[str] = []
     for pod in queue[1:]:

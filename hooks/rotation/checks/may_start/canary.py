@@ -101,7 +101,7 @@ def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
     Every lane waits for a canary. A canary in turn waits for Pods that other lanes have moved, because those
     Pods may have landed on the unproven revision too.
     """
-    canary = own.to_verify if own.to_verify is not None and own.to_verify.canary else None
+    canary = own.canary
     is_decided_canary = canary is not None and own.delete_decided
     # A forceful fallback has no time to wait for a rotation that is no canary.
     is_surging_canary = canary is not None and canary.surge

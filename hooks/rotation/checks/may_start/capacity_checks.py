@@ -64,7 +64,7 @@ def last_replacement_is_ready(candidate: Candidate) -> StartBlocker | None:
 def annotations_have_room(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if the records of one more lane would not fit into the NodePool's annotations."""
     pool = candidate.situation.pool
-    if not any(lane.anchor or lane.verifying for lane in candidate.situation.other_lanes):
+    if not any(lane.is_in_use for lane in candidate.situation.other_lanes):
         return None
     record = "" if candidate.to_verify is None else to_annotation(candidate.to_verify)
     needed = len(record) + len(",".join(candidate.workloads))

@@ -104,7 +104,7 @@ def _missing_in_lane(obs: Observation, lane: Lane, policy: Policy) -> Iterator[P
         return
     began = add_clamped(ended, -max_rotation_time(policy, pool.termination_grace_period))
     settled = add_clamped(ended, _REPLACEMENT_DELAY)
-    remaining_claims = [claim for claim in obs.claims if not claim.deleting]
+    remaining_claims = obs.remaining_claims
     new_claims = [claim for claim in remaining_claims if claim.created >= began]
     # Once one new node is Ready, nodes created after `settled` count as scale-up, not as replacements.
     later_nodes_are_growth = not pool.static and any(claim.ready for claim in new_claims)

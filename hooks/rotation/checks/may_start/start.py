@@ -185,12 +185,17 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
 )
 """All checks that a rotation must pass before it starts. The first check that fails is reported."""
 
-POOL_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, PoolCheck))
-CLAIM_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, ClaimCheck))
-NODE_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, NodeCheck))
-WORKLOAD_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, WorkloadCheck))
-HEALTH_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, HealthCheck))
-CAPACITY_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, CapacityCheck))
+
+def _of_kind[Check](kind: type[Check]) -> tuple[Check, ...]:
+    return tuple(check for check in START_CHECKS if isinstance(check, kind))
+
+
+POOL_CHECKS: Final = _of_kind(PoolCheck)
+CLAIM_CHECKS: Final = _of_kind(ClaimCheck)
+NODE_CHECKS: Final = _of_kind(NodeCheck)
+WORKLOAD_CHECKS: Final = _of_kind(WorkloadCheck)
+HEALTH_CHECKS: Final = _of_kind(HealthCheck)
+CAPACITY_CHECKS: Final = _of_kind(CapacityCheck)
 CANDIDATE_CHECKS: Final = tuple(
     c for c in START_CHECKS if not isinstance(c, PoolCheck | ClaimCheck)
 )

@@ -47,7 +47,7 @@ def is_node_launched_for(placeholder: Pod, obs: Observation, reader: Reader, old
         claim = reader.claim(cached.name)
         # Until the DaemonSets have their Pods, the requests may seem to fit on the old instance type.
         if claim is not None and claim.instance_type != old.instance_type:
-            pods = reader.pods_on(claim.node_name) if claim.node_name else ()
+            pods = reader.pods_on(claim.node_name)
             host = Host(Node(claim.name, allocatable=claim.allocatable), pods)
             if capacity_failure((placeholder,), host) is None:
                 return True
@@ -96,7 +96,7 @@ def _is_starting(reader: Reader, old: Claim, new: Claim, now: datetime) -> bool:
     # An older node has had more time than the attempt.
     if new.launch_problem or not new.instance_type or not created_during_attempt(new, old):
         return False
-    pods = reader.pods_on(new.node_name) if new.node_name else ()
+    pods = reader.pods_on(new.node_name)
     unready = [pod for pod in pods if pod.is_daemon and not pod.ready]
     if any(judge(pod, now, Terms(ZERO)).sign.is_error for pod in unready):
         return False
@@ -105,7 +105,7 @@ def _is_starting(reader: Reader, old: Claim, new: Claim, now: datetime) -> bool:
 
 def _minutes_needed(reader: Reader, old: Claim, new: Claim, timeout: timedelta) -> int:
     """Return a time limit with a margin, from the new node's boot and the old node's DaemonSet Pods."""
-    node = reader.node(new.node_name) if new.node_name else None
+    node = reader.node(new.node_name)
     # Karpenter gives a node as long to join as the default limit.
     boot = max(timeout, DEFAULT_POLICY.ready_timeout)
     if node is not None and node.ready and node.ready_since is not None:
@@ -133,7 +133,7 @@ def _describe_smaller_nodes(obs: Observation, reader: Reader, old: Claim) -> str
 
 
 def _problem_of(new: Claim, obs: Observation, reader: Reader, old: Claim) -> str:
-    node = reader.node(new.node_name) if new.node_name else None
+    node = reader.node(new.node_name)
     if node is None:
         return _describe_missing_node(new)
     if not node.ready or node.unschedulable:

@@ -18,7 +18,7 @@ def current_pull(claim: Claim) -> PullRecord | None:
 def fatal_pull(policy: Policy, claim: Claim) -> PullRecord | None:
     """Return the current attempt's pre-pull if it has failed and ``failurePolicy`` is ``Fail``, or None."""
     record = current_pull(claim)
-    required = policy.pre_pull is not None and policy.pre_pull.required
+    required = policy.requires_pre_pull
     # A cluster without image volumes says nothing about the images, so rotations continue there.
     failed = record is not None and record.problem in {PullProblem.FAILED, PullProblem.TIMED_OUT}
     return record if required and failed else None

@@ -104,8 +104,8 @@ def describe_failures(view: View, halt: Halt | None) -> Iterator[str]:
             halted += f" The next node still expires on {format_time(halt.deadline)}."
         yield halted
     standing = view.pool.returns.standing
-    claims = (view.claim_named(each.claim) for each in view.pool.returns.latest_of_each_node)
-    kept = [claim for claim in claims if claim is not None and not claim.deleting]
+    claims = (view.remaining_claim(each.claim) for each in view.pool.returns.latest_of_each_node)
+    kept = [claim for claim in claims if claim is not None]
     if not kept:
         return
     names = format_name_list([claim.name for claim in kept], 3)

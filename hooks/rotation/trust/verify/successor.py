@@ -12,7 +12,7 @@ def with_successor(view: View, safety: Safety, record: VerificationRecord) -> Ve
     """Return the record with a successor. For a rotation without a surge, that is the first new node."""
     if record.successor:
         return record
-    new_claims = [c for c in view.obs.claims if c.created >= record.started and not c.deleting]
+    new_claims = [c for c in view.obs.remaining_claims if c.created >= record.started]
     if not new_claims:
         return record
     first = min(new_claims, key=lambda claim: (not claim.ready, claim.created, claim.name))

@@ -122,7 +122,7 @@ def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Itera
     """
     taken = {name for other in rotations for name in (other.claim.name, other.claim.surge_claim)}
     # Another NodePool's rotations have successors of their own.
-    for other in obs.other_pools or ():
+    for other in obs.other_pools:
         taken.update(claim.surge_claim for claim in other.claims)
     not_deleting = sorted(
         (c for c in obs.all_claims if not c.deleting), key=lambda claim: claim.created

@@ -118,7 +118,7 @@ class Evictions:
         return self._pdbs[key]
 
     def _has_moving_pod(self, pdb: Budget) -> bool:
-        pods = () if pdb.selector is None else self._fleet.pods_in(pdb.namespace, pdb.selector)
+        pods = self._fleet.pods_in(pdb.namespace, pdb.selector)
         starting = (pod.created for pod in pods if not pod.ready)
         return any(pod.deleting for pod in pods) or any(
             self._now - at < STILL_STARTING for at in starting

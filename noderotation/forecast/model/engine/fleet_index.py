@@ -6,7 +6,7 @@ from functools import cached_property
 
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.pods import Budget, Controller, Pod
-from hooks.rotation.model.selectors import Selector, matches
+from hooks.rotation.model.selectors import NO_PODS, Selector, matches
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 type _Label = tuple[str, str]
@@ -79,7 +79,7 @@ class BudgetIndex:
         self._by_label: dict[tuple[str, _Label | None], list[Budget]] = {}
         for budget in budgets:
             self.by_namespace.setdefault(budget.namespace, []).append(budget)
-            if budget.selector is not None:
+            if budget.selector != NO_PODS:
                 label = min(budget.selector.match_labels, default=None)
                 self._by_label.setdefault((budget.namespace, label), []).append(budget)
 
@@ -91,6 +91,6 @@ class BudgetIndex:
             budget
             for key in keys
             for budget in self._by_label.get(key, ())
-            if budget.selector is not None and labels.issuperset(budget.selector.match_labels)
+            if labels.issuperset(budget.selector.match_labels)
         )
         return tuple(sorted(found, key=lambda budget: (budget.namespace, budget.name)))

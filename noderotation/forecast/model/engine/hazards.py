@@ -92,7 +92,7 @@ def _unready_peers(fleet: Fleet, claim: Claim, key: str) -> frozenset[str]:
     unready = set()
     for pod in (pod for pod in fleet.pods_on(claim.node_name) if pod.key == key):
         for budget in fleet.pdbs_near((pod,)):
-            if budget.selector is not None and pdb_selects_pod(budget, pod):
+            if pdb_selects_pod(budget, pod):
                 peers = fleet.pods_in(budget.namespace, budget.selector)
                 running = (p for p in peers if not p.deleting and p.phase not in FINISHED_PHASES)
                 unready |= {peer.key for peer in running if not peer.ready}

@@ -60,7 +60,7 @@ def _started(pod: Pod) -> Pod:
 
 
 def _recounted(fleet: Fleet, budget: Budget) -> Budget:
-    pods = () if budget.selector is None else fleet.pods_in(budget.namespace, budget.selector)
+    pods = fleet.pods_in(budget.namespace, budget.selector)
     healthy = sum(pod.ready and not pod.deleting for pod in pods)
     left = budget.spare - max(budget.expected - healthy, 0)
     if left < 0:

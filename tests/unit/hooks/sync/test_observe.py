@@ -49,7 +49,7 @@ def test_everything_of_the_request_and_the_settings_is_there() -> None:
         settings=RotationSettings(
             suspended=True, namespace=NAMESPACE, image="registry.example/pause:1"
         ),
-        other_pools=None,
+        other_pools=(),
         lane_number=1,
         last_turn=True,
         examined={},

@@ -7,11 +7,12 @@ from typing import Any
 
 import pytest
 
+from hooks import names
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
 from hooks.rotation.model.records import Revision
@@ -102,7 +103,10 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         ),
         (_policy(suspend=True), "nightly is suspended"),
         (_policy(dry_run=True), "nightly is in dry-run mode"),
-        (_pool(freeze=Malformed("true")), "freeze has the invalid value 'true'"),
+        (
+            _pool(freeze=NEVER, invalid_values=((names.FREEZE, "true"),)),
+            "freeze has the invalid value 'true'",
+        ),
         (_pool(freeze=NOW.replace(year=9999)), "expire before being rotated: a, b"),
         (
             replace(

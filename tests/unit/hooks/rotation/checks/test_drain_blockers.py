@@ -19,7 +19,7 @@ from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.selectors import Requirement, Selector
+from hooks.rotation.model.selectors import NO_PODS, Requirement, Selector
 from noderotation.forecast.model.engine.fleet import Fleet
 from tests.support.rotation.health_objects import reader_of
 
@@ -54,7 +54,7 @@ def _expression(operator: str, *values: str) -> Selector:
         (replace(HELD, selector=_expression("Exists")), BY_WEB),
         (replace(HELD, selector=_expression("DoesNotExist")), ()),
         (replace(HELD, selector=Selector()), BY_WEB),
-        (replace(HELD, selector=None), ()),
+        (replace(HELD, selector=NO_PODS), ()),
         # Either of these lets only such Pods pass as aren't ready.
         (replace(HELD, always_evicts_unhealthy=True), BY_WEB),
         (replace(HELD, enough_healthy=True), BY_WEB),

@@ -267,4 +267,5 @@ def test_failure_pause(pause: timedelta | None, cooldown: timedelta, expected: t
     [(0, 1), (1, 1), (2, 2), (3, 4), (4, 8), (5, 8), (10**9, 8), (Malformed("many"), 8)],
 )
 def test_backoff(count: int | Malformed, times: int) -> None:
-    assert backoff(POLICY, count) == times * span(minutes=30)
+    failed = replace(claim(None), retry_count=count)
+    assert backoff(POLICY, failed.failed_attempts) == times * span(minutes=30)

@@ -151,8 +151,8 @@ def test_clamp(
     assert clamp_requests(
         amounts(wanted),
         amounts(daemons),
-        None if planned is None else amounts(planned),
-        None if actual is None else amounts(actual),
+        amounts(planned or {}),
+        amounts(actual or {}),
     ) == (amounts(requests), outcome)
 
 
