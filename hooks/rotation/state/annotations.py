@@ -113,7 +113,8 @@ def clear_idle_lanes(lanes: Sequence[Lane], policy: Policy | None, now: datetime
         changes |= with_lane_keys(lane, removals)
     # Lane 1 always keeps its `last-rotation-at` annotation. If a later time was removed from another lane,
     # lane 1 gets that time, so the NodePool still shows when it was last rotated.
-    if lanes[0].last_rotation_at < max(end_times, default=ALWAYS):
+    first = lanes[0]
+    if first.last_rotation_at < max(end_times, default=ALWAYS) and not first.invalid_values:
         changes[names.LAST_ROTATION_AT] = format_timestamp(max(end_times))
     return changes
 

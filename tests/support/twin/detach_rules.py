@@ -52,7 +52,8 @@ def has_ready_replacement(run: Timeline, pod: Obj, at: datetime) -> bool:
     if detach is None or not is_detached(pod):
         return False
     pods = run.before("Pod", at + timedelta.resolution, namespace_of(pod))
-    replacements = [each for each in pods if time_of(each) >= detach.at]
+    # A Pod shows its creation only to the second.
+    replacements = [each for each in pods if time_of(each) >= detach.at.replace(microsecond=0)]
     return bool(replacements) and all(map(is_serving, replacements))
 
 

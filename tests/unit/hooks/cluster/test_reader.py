@@ -250,3 +250,12 @@ def test_the_pods_of_a_namespace_are_listed_under_its_path(server: StandIn, read
     server.put(PODS, labelled_pod("x/here"), labelled_pod("y/elsewhere"))
     assert [pod.name for pod in reader.pods_in("x", Selector())] == ["here"]
     assert [seen.path for seen in server.seen] == ["/api/v1/namespaces/x/pods"]
+
+
+def test_a_node_without_a_name_does_not_exist_and_has_no_pods(
+    server: StandIn, reader: Reader
+) -> None:
+    server.put(NODES, thing("n1"))
+    server.put(OURS, thing("unscheduled", namespace="node-rotation-system"))
+    assert (reader.node(""), reader.pods_on("")) == (None, ())
+    assert server.seen == []

@@ -8,13 +8,17 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks.rotation.model.durations import (
+    ALWAYS,
+    NEVER,
     add_clamped,
     format_go_duration,
     format_human_duration,
     format_timestamp,
+    known,
     parse_duration,
     parse_flag_duration,
     parse_karpenter_duration,
+    parse_time,
     parse_timestamp,
 )
 from hooks.rotation.model.parsed import Malformed
@@ -228,3 +232,11 @@ def test_a_time_beyond_the_calendar_is_its_end() -> None:
         parse_timestamp("9999-12-31T23:59:59-08:00"),
     )
     assert [end.year for end in ends if isinstance(end, datetime)] == [1, 9999]
+
+
+@pytest.mark.parametrize("days", [-1, 1])
+@pytest.mark.parametrize("end", [ALWAYS, NEVER])
+def test_a_time_that_does_not_exist_stays_so(end: datetime, days: int) -> None:
+    assert add_clamped(end, span(days)) == end
+    assert known(end) is None
+    assert parse_time("soon", end) == parse_time(None, end) == end
