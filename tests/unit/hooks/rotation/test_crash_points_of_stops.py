@@ -18,6 +18,7 @@ from hooks import names
 from hooks.prometheus import Prometheus
 from hooks.rotation.model.healing import Eviction, Healing
 from hooks.rotation.model.holds import QueryResult
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.records import Workload
 from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state.records import to_annotation
@@ -167,7 +168,7 @@ def test_a_stop_after_a_crash_just_before_the_delete_keeps_the_way_back(stop: st
     ("where", "name", "instead", "complaint"),
     [
         (MovingRotation, "_must_keep_way_back", lambda _: False, "given up too early"),
-        (MovingRotation, "_is_canary", False, "given up too early"),
+        (Lane, "canary", None, "given up too early"),
         (way_back, "uncordon_old_node", lambda _: (), "still cordoned"),
     ],
     ids=["no wait", "no soak", "no uncordon"],
