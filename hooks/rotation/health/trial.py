@@ -14,6 +14,7 @@ there are enough. :mod:`hooks.rotation.trust.trial` chooses the nodes, and store
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from itertools import chain
 from typing import Final
 
 from hooks.rotation.health.controllers import has_stopping_pod, workload_of
@@ -28,7 +29,7 @@ from hooks.rotation.health.verdict import (
     judge,
     time_needed_to_start,
 )
-from hooks.rotation.health.versions import is_restarted_since, version_hash
+from hooks.rotation.health.versions import is_restarted_since, version_hash, workload_hash
 from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.durations import ALWAYS, ZERO, add_clamped
 from hooks.rotation.model.nodepool import Pool
@@ -121,10 +122,10 @@ def has_first_node_failed(reader: Reader, trial: Trial | None, now: datetime) ->
     return bool(reschedulable_pods(reader.pods_on(node.name)))
 
 
-def steady_versions(pods: Iterable[Pod], now: datetime, timeout: timedelta) -> set[str]:
-    """Return the versions of those long-running Pods that are Ready, and have had no recent trouble."""
+def steady_pods(pods: Iterable[Pod], now: datetime, timeout: timedelta) -> list[Pod]:
+    """Return those long-running Pods that are Ready, and have had no recent trouble."""
     services = (pod for pod in pods if pod.ready and not pod.runs_to_completion)
-    return {version_hash(pod) for pod in services if not is_unsteady(pod, now, timeout, FIRST_HOUR)}
+    return [pod for pod in services if not is_unsteady(pod, now, timeout, FIRST_HOUR)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +189,7 @@ class Hearing:
         siblings = read_siblings(self.reader, workload, (*nodes, *self.controls))
         on_old_nodes = self._on_old_nodes(siblings)
         working = [each for each in on_old_nodes if each.ready]
-        steady = steady_versions(working, now, timeout)
+        steady = set(map(version_hash, steady_pods(working, now, timeout)))
         # A Pod that has only just recovered shows that its app has had a fault on every node.
         if working and not steady:
             return None
@@ -218,12 +219,14 @@ class Hearing:
 
     def _has_worked_before(self, pod: Pod, workload: Workload) -> bool:
         """Return whether the Pod's version was healthy on an old node that it has left since."""
-        known = ",".join((self.trial.versions, *(each.versions for each in self.rotations)))
-        is_known = version_hash(pod) in known.split(",")
+        versions = ",".join((self.trial.versions, *(each.versions for each in self.rotations)))
+        moved = chain.from_iterable(each.workloads for each in self.rotations)
+        known = {*versions.split(","), *map(workload_hash, moved)}
         # The graceful drain moves a Ready Pod with a restart, which changes the template but not the version.
         # A later release inherits the restart's annotation, but its Pods are created later.
         earliest = max(self.trial.since, add_clamped(pod.created, -_TIME_TO_RESTART))
-        return is_known or is_restarted_since(pod, earliest) or bool(self._broken_by(workload))
+        own = workload_hash(workload) if is_restarted_since(pod, earliest) else version_hash(pod)
+        return own in known or bool(self._broken_by(workload))
 
     def _rotation_of(self, pod: Pod, workload: Workload) -> VerificationRecord | None:
         """Return the recent rotation that has moved the Pod's workload while that was healthy."""

@@ -3,7 +3,7 @@
 A Pod of another version may fail because of its own change, so its failure says nothing about its node.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from hashlib import sha256
 from typing import Final
@@ -28,6 +28,12 @@ def version_hash(pod: Pod) -> str:
 def workload_hash(workload: Workload) -> str:
     """Return a short hash of the workload, whatever its version."""
     return sha256(workload.title.encode()).hexdigest()[:_HASH_LENGTH]
+
+
+def versions_and_workloads(pods: Sequence[Pod]) -> set[str]:
+    """Return the hashes of the Pods' versions, and those of their workloads, which outlast a restart."""
+    workloads = filter(None, map(workload_of, pods))
+    return {*map(version_hash, pods), *map(workload_hash, workloads)}
 
 
 def version_hashes(pods: Iterable[Pod]) -> str:

@@ -24,7 +24,7 @@ class Trial:
     nodes: tuple[str, ...] = ()
     """The names of the new Nodes that matter most, oldest first. They are read before each drain."""
     versions: str = ""
-    """The comma-separated versions that have been seen healthy on old nodes, oldest first."""
+    """The comma-separated versions and workloads that have been seen healthy on old nodes, oldest first."""
     loaded: datetime | None = None
     """When a new node first ran a service. ``drift.soak`` counts from then."""
     outdated: bool = False

@@ -30,11 +30,11 @@ from hooks.rotation.health.trial import (
     Hearing,
     first_and_last,
     recent_rotations,
-    steady_versions,
+    steady_pods,
     with_successors,
 )
 from hooks.rotation.health.verdict import has_worked, judge, time_needed_to_start, time_to_fail
-from hooks.rotation.health.versions import version_hash
+from hooks.rotation.health.versions import versions_and_workloads
 from hooks.rotation.health.wider_failures import read_control_group
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, POLL_DELAY, Decision, Step, Upkeep
@@ -67,8 +67,8 @@ MAX_SURVEYED: Final = 20
 """How many nodes on trial are read in a minute, apart from those that the record lists."""
 _MAX_LISTED: Final = 5
 """How many failing Nodes the record lists, how many old nodes are sampled, and how many Pods are reported."""
-_MAX_VERSIONS: Final = 2000
-"""How many versions the record keeps, at seven bytes each."""
+_MAX_VERSIONS: Final = 4000
+"""How many hashes of versions and workloads the record keeps, at seven bytes each."""
 _BLOCKED: Final = frozenset({Reason.MOVED_PODS_FAILING, Reason.HEALTH_UNKNOWN})
 
 
@@ -164,15 +164,14 @@ def _versions_on_old_nodes(view: View, trial: Trial, turn: int) -> str:
     pods = reschedulable_pods(chain.from_iterable(on_nodes))
     # Any other Drifted node may have had a bad image.
     good = {claim.node_name for claim in claims if claim.revision.is_like(trial.old)}
-    unready = (pod for pod in pods if pod.node_name in good and not pod.ready)
     # Karpenter may consolidate a failing Pod away long before it is dead. A lost one is its node's doing.
-    verdicts = (judge(pod, view.now, view.terms) for pod in unready)
-    failing = (each.pod for each in verdicts if each.is_failing and each.sign is not Sign.LOST)
+    verdicts = (judge(pod, view.now, view.terms) for pod in pods if pod.node_name in good)
+    failing = [each.pod for each in verdicts if each.is_failing and each.sign is not Sign.LOST]
     # The trial does not remember who needs longer to start.
     timeout = view.terms.timeout
     plain = (pod for pod in pods if 2 * time_needed_to_start(pod) <= timeout)
-    steady = steady_versions(plain, view.now, timeout)
-    forgotten = {"", *map(version_hash, failing)} - steady
+    steady = versions_and_workloads(steady_pods(plain, view.now, timeout))
+    forgotten = {"", *versions_and_workloads(failing)} - steady
     versions = dict.fromkeys((*trial.versions.split(","), *sorted(steady)))
     return ",".join([each for each in versions if each not in forgotten][-_MAX_VERSIONS:])
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from hooks.rotation.health.trial import FailingPod, Hearing, with_successors
-from hooks.rotation.health.versions import has_same_version, version_hashes
+from hooks.rotation.health.versions import has_same_version, version_hashes, workload_hash
 from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.images import Image
 from hooks.rotation.model.nodes import Node
@@ -270,7 +270,14 @@ def test_a_later_release_inherits_the_restarts_annotation_and_does_not_count(
     minutes: int, expected: str
 ) -> None:
     pod = stuck("db-0", version="2", rollout_restart=STARTED, created=STARTED + minutes * MINUTE)
-    assert verdict(pod) == expected
+    assert verdict(pod, record=trial(versions=workload_hash(DB))) == expected
+
+
+def test_a_restart_does_not_make_a_witness_of_an_app_that_has_never_been_steady() -> None:
+    pod = crashed("db-0", version="2", rollout_restart=STARTED)
+    assert verdict(pod, record=trial(versions="")) == "healthy"
+    move = rotation(workloads=(DB,), versions="other")
+    assert verdict(pod, record=trial(versions=""), recent=move) == "counts"
 
 
 @pytest.mark.parametrize(("image", "expected"), [("db:1", True), ("db:2", False)])

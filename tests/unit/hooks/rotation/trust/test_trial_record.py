@@ -10,7 +10,7 @@ import pytest
 from hooks import names
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.context import View
-from hooks.rotation.health.versions import version_hash
+from hooks.rotation.health.versions import version_hash, workload_hash
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
@@ -145,7 +145,16 @@ def test_a_success_elsewhere_does_not_push_a_failing_node_out() -> None:
 def test_only_the_versions_that_are_steady_on_old_nodes_are_added() -> None:
     steady = healthy("cache-0", "old")
     others = (crashed("queue-0", "old"), stuck("mail-0", node="old"), moved("release-0"))
-    assert record_after(trial(), steady, *others).versions == f"{VERSIONS},{version_hash(steady)}"
+    added = sorted((version_hash(steady), workload_hash(Workload("shop", "StatefulSet", "cache"))))
+    assert record_after(trial(), steady, *others).versions == ",".join((VERSIONS, *added))
+
+
+def test_a_pod_that_keeps_crashing_on_an_old_node_is_forgotten_even_while_it_is_ready() -> None:
+    known = record_after(
+        trial(versions=""), replace(healthy("db-0", "old"), labels=moved("db-0").labels)
+    )
+    assert known.versions
+    assert not record_after(known, crashed("db-0", "old")).versions
 
 
 def test_the_first_service_sets_the_start_of_the_soak_once() -> None:
