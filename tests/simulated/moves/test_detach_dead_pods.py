@@ -51,7 +51,7 @@ def test_dead_pods_are_healed_after_a_second_bad_image_has_been_corrected() -> N
     assert (unready_pods(run, fixed + 30 * MINUTE), list(misused_detaches(run))) == ([], [])
 
 
-def _outage(*others: Arrival, until: timedelta, heals: str = "") -> Cluster:
+def _outage(*others: Arrival, until: timedelta, heals: str = "", at: timedelta = OUTAGE) -> Cluster:
     """Return a cluster whose two Pods hang shortly before a new image, as do all their replacements.
 
     Once one has been detached, the ``old`` Pods or ``all`` recover, if ``heals`` says so.
@@ -70,9 +70,9 @@ def _outage(*others: Arrival, until: timedelta, heals: str = "") -> Cluster:
 
         it.after(20 * MINUTE, recover)
 
-    incident = (Arrival("shop-0", hang_and_recover, OUTAGE), image(OUTAGE + 10 * MINUTE, "newer"))
+    incident = (Arrival("shop-0", hang_and_recover, at), image(at + 10 * MINUTE, "newer"))
     apps = shops(1, pdb="IfHealthyBudget")
-    return moving_cluster(*apps, *incident, *others, until=OUTAGE + until)
+    return moving_cluster(*apps, *incident, *others, until=at + until)
 
 
 def _assert_given_back(run: Timeline) -> None:
@@ -84,6 +84,19 @@ def _assert_given_back(run: Timeline) -> None:
 def test_a_dead_pod_whose_replacement_fails_too_is_given_back() -> None:
     run = play(_outage(until=100 * MINUTE))
     _assert_given_back(run)
+    assert list(misused_detaches(run)) == []
+
+
+def test_a_move_can_begin_while_a_dead_pod_is_detached() -> None:
+    run = play(_outage(until=2 * HOUR, at=2 * DAY + 35 * MINUTE))
+    _assert_given_back(run)
+    (life,) = (
+        each
+        for each in run.lives("Pod")
+        if each.first(is_detached) and namespace_of(each[0].obj) == "shop-0"
+    )
+    detached = [each.at for each in life if is_detached(each.obj)]
+    assert any(detached[0] < move.at < detached[0] + 15 * MINUTE for move in run.moves)
     assert list(misused_detaches(run)) == []
 
 

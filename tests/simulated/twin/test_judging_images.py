@@ -81,15 +81,30 @@ def test_an_image_that_fails_at_the_scale_up_is_named_within_twenty_minutes(
     assert breaches(run, run) == []
 
 
+def take_the_registry_down(app: App) -> None:
+    app.after(2 * HOUR, app.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
+
+
+REGISTRY_OUTAGE = (image(DAWN, BAD), Arrival("outage", take_the_registry_down, DAWN))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("timeout", "is_breach"), [("15m", False), ("5m", True)])
+def test_the_verdict_excuses_a_halt_only_after_half_an_hour_without_the_registry(
+    timeout: str, is_breach: bool
+) -> None:
+    safety = {"recoveryTimeout": timeout}
+    cluster = moving_cluster(*shops(3), *REGISTRY_OUTAGE, until=SCALE_UP + HOUR, safety=safety)
+    run = play(cluster)
+    assert halted_at(run)
+    assert any("its nodes were good" in each for each in breaches(run, run)) is is_breach
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("is_outage", [False, True])
 def test_pulls_that_fail_on_new_nodes_name_both_the_registry_and_the_image(is_outage: bool) -> None:
-    def take_the_registry_down(app: App) -> None:
-        app.after(2 * HOUR, app.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
-
     status = Status()
-    outage = (image(DAWN, BAD), Arrival("outage", take_the_registry_down, DAWN))
-    fault = outage if is_outage else (bad_image(DAWN, Symptom.NO_REGISTRY),)
+    fault = REGISTRY_OUTAGE if is_outage else (bad_image(DAWN, Symptom.NO_REGISTRY),)
     arrivals = (*shops(3), *fault, status.read(SCALE_UP + 45 * MINUTE))
     run = play(moving_cluster(*arrivals, until=SCALE_UP + 2 * HOUR), exact=True)
     (halted,) = halted_at(run)

@@ -237,7 +237,8 @@ def _halts_of_pool_without_cause(run: Timeline, pool: str) -> Iterator[str]:
         begins = not run.is_halted(at, pool) and run.is_halted(at + timedelta.resolution, pool)
         if not begins or has_bad_node(at):
             continue
-        if not _is_only_witness_down(run, pool, at) and not _has_no_comparison(run, pool, at):
+        limits = (_is_only_witness_down, _has_no_comparison, _has_long_lacked_the_registry)
+        if not any(applies(run, pool, at) for applies in limits):
             yield f"NodePool {pool} was halted on {at:%a %d %b %H:%M}, although its nodes were good"
     for start, end in (each for each in run.cluster.windows if each.end < run.cluster.end):
         if all(run.is_halted(at, pool) and not has_cause(at) for at in (start, end)):
@@ -255,6 +256,18 @@ def _has_no_comparison(run: Timeline, pool: str, at: datetime) -> bool:
         return False
     crashed = (each for each in explained_outages(run) if each.cause is Cause.CRASH)
     return sum(each.period.start <= at <= each.period.end for each in crashed) > 1
+
+
+def _has_long_lacked_the_registry(run: Timeline, pool: str, at: datetime) -> bool:
+    """Return whether two Pods on new nodes have failed to pull for half an hour, while old nodes are left.
+
+    A bad image can look just the same. See docs/reference/safety.md#limits-of-a-rollout.
+    """
+    claims = [each for each in run.before("NodeClaim", at) if pool_of(each) == pool]
+    new = {e.get("status", {}).get("nodeName") for e in claims if not is_true(e, "Drifted")}
+    pods = (pod for pod in run.before("Pod", at) if node_of(pod) in new and is_pull_failing(pod))
+    has_old_nodes = any(is_true(each, "Drifted") for each in claims)
+    return has_old_nodes and sum(at - time_of(pod) >= 30 * MINUTE for pod in pods) > 1
 
 
 def _is_only_witness_down(run: Timeline, pool: str, at: datetime) -> bool:
