@@ -23,11 +23,13 @@ from hooks.rotation.health.recovery import terms_after_drain
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.shortages import short_since
 from hooks.rotation.health.verdict import (
+    LONG_RUN,
     Terms,
     has_worked,
     is_unsteady,
     judge,
     time_needed_to_start,
+    time_to_fail,
 )
 from hooks.rotation.health.versions import is_restarted_since, version_hash, workload_hash
 from hooks.rotation.health.workload_keys import workload_key
@@ -225,8 +227,10 @@ class Hearing:
         # The graceful drain moves a Ready Pod with a restart, which changes the template but not the version.
         # A later release inherits the restart's annotation, but its Pods are created later.
         earliest = max(self.trial.since, add_clamped(pod.created, -_TIME_TO_RESTART))
-        own = workload_hash(workload) if is_restarted_since(pod, earliest) else version_hash(pod)
-        return own in known or bool(self._broken_by(workload))
+        # A release that has worked for long is as good as its predecessor. Many apps have one every day.
+        is_proven = is_restarted_since(pod, earliest) or time_to_fail(pod) >= LONG_RUN
+        is_known = version_hash(pod) in known or (is_proven and workload_hash(workload) in known)
+        return is_known or bool(self._broken_by(workload))
 
     def _rotation_of(self, pod: Pod, workload: Workload) -> VerificationRecord | None:
         """Return the recent rotation that has moved the Pod's workload while that was healthy."""

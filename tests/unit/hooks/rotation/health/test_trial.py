@@ -273,6 +273,15 @@ def test_a_later_release_inherits_the_restarts_annotation_and_does_not_count(
     assert verdict(pod, record=trial(versions=workload_hash(DB))) == expected
 
 
+@pytest.mark.parametrize(("worked", "expected"), [(8 * 60, "counts"), (20, "healthy")])
+def test_a_release_counts_once_it_has_worked_for_long(worked: int, expected: str) -> None:
+    hung = NOW - 20 * MINUTE
+    born = hung - worked * MINUTE
+    pod = moved("db-0", version="2", ready=False, created=born, started=born, ready_since=hung)
+    assert verdict(pod, record=trial(versions=workload_hash(DB))) == expected
+    assert verdict(pod, record=trial(versions="")) == "healthy"
+
+
 def test_a_restart_does_not_make_a_witness_of_an_app_that_has_never_been_steady() -> None:
     pod = crashed("db-0", version="2", rollout_restart=STARTED)
     assert verdict(pod, record=trial(versions="")) == "healthy"
