@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final, NamedTuple
 
@@ -189,10 +189,18 @@ def read_pods(reader: Reader, workload: Workload, most: int = LIST_LIMIT) -> lis
     """
     selector = selector_of(reader, workload)
     listed = () if selector is None else reader.active_pods(workload.namespace, selector, most)
-    pods = [pod for pod in listed if not pod.deleting]
+    pods = [_as_adopted(pod, workload) for pod in listed if not pod.deleting]
     if family := _family_of(reader, workload):
         return [pod for pod in pods if _is_in_family(reader, pod, family)]
     return [pod for pod in pods if belongs_to(pod, workload)]
+
+
+def _as_adopted(pod: Pod, workload: Workload) -> Pod:
+    """Return the Pod with its ReplicaSet as the controller, if it has just been given back to that."""
+    replica_set = f"{workload.name}-{version_of(pod)}"
+    if pod.controller_kind or not pod.name.startswith(f"{replica_set}-"):
+        return pod
+    return replace(pod, controller_kind="ReplicaSet", controller_name=replica_set)
 
 
 def has_stopping_pod(reader: Reader, workload: Workload, now: datetime) -> bool:

@@ -18,9 +18,9 @@ from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.moves import MoveState
-from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, ReadError
+from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, Reader, ReadError
+from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.model.writes import RestorePod
 from hooks.rotation.move.detached import is_superseded
@@ -58,10 +58,14 @@ def _is_healing(view: View) -> bool:
     return any(each.workload.kind == names.DEPLOYMENT_KIND for each in undecided)
 
 
-def _running_move(lane: Lane, claim: Claim | None) -> MoveState | None:
+def _workloads_in_move(reader: Reader, lane: Lane) -> list[Workload]:
+    """Return the workloads of the lane's move, while that is running."""
+    claim = reader.claim(lane.anchor or "") if lane.moves_first else None
     if claim is None or claim.deleting or not lane.delete_decided:
-        return None
-    return claim.move if isinstance(claim.move, MoveState) and not claim.move.ended else None
+        return []
+    if not isinstance(claim.move, MoveState) or claim.move.ended:
+        return []
+    return [each.workload for each in claim.move.workloads]
 
 
 def _left_behind(view: View) -> list[Pod]:
@@ -79,16 +83,11 @@ def _is_needed(view: View, pod: Pod) -> bool:
     # The drain evicts the Pod. Given back, it would cost its replacement its place.
     if any(claim.deleting and claim.node_name == pod.node_name for claim in view.obs.claims):
         return True
-    is_awaited = False
-    for pool in reader.pools():
-        for lane in pool.active_lanes:
-            move = (
-                _running_move(lane, reader.claim(lane.anchor or "")) if lane.moves_first else None
-            )
-            if move is not None and any(belongs_to(pod, each.workload) for each in move.workloads):
-                return True
-        undecided = (each for each in pool.evictions if each.is_undecided(view.now))
-        is_awaited = is_awaited or any(belongs_to(pod, each.workload) for each in undecided)
+    lanes = (lane for pool in reader.pools() for lane in pool.active_lanes)
+    if any(belongs_to(pod, each) for lane in lanes for each in _workloads_in_move(reader, lane)):
+        return True
+    evictions = (each for pool in reader.pools() for each in pool.evictions)
+    is_awaited = any(belongs_to(pod, e.workload) for e in evictions if e.is_undecided(view.now))
     # Healing needs a dead Pod until it has recovered, or its workload is complete without it.
     is_dead = not judge(pod, view.now, view.terms).is_healthy
     return is_awaited and is_dead and not _is_replaced(view, pod)

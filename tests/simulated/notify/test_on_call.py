@@ -63,7 +63,7 @@ def test_a_halt_asks_for_the_pin_and_not_for_a_resume() -> None:
     assert f"What to do: {PIN}" in night.message("has closed")
 
 
-def test_an_hour_after_the_pin_the_next_step_is_the_rollback() -> None:
+def test_an_hour_after_the_pin_the_next_step_is_to_delete_the_dead_pods() -> None:
     night = halted("06:00", repairs_by_day=False)
     event = night.night.run.messages("RotationHalted")[-1]
     for text in (
@@ -74,7 +74,7 @@ def test_an_hour_after_the_pin_the_next_step_is_the_rollback() -> None:
     ):
         assert "Pin" not in text
         assert "Neither Karpenter" not in text
-        assert "noderotation rotate --claim twin-" in text
+        assert "kubectl delete pod -n db db-0" in text
 
 
 def test_the_plan_of_a_halted_nodepool_names_what_is_down_already() -> None:

@@ -54,6 +54,13 @@ def test_terminating_pods_and_pods_of_other_controllers_are_not_counted() -> Non
     assert read_health(reader, DB) == Health(3, 1, 1)
 
 
+def test_a_pod_that_has_been_given_back_counts_before_its_replicaset_has_adopted_it() -> None:
+    labels = {"app": "web", "pod-template-hash": "5d9c7"}
+    orphans = (pod(name, controller_kind="", labels=labels) for name in ("web-5d9c7-x", "debug"))
+    reader = reader_of(*orphans, wanted={"web": 1})
+    assert read_health(reader, Workload("shop", "Deployment", "web")) == Health(1, 1, 0)
+
+
 def test_the_pods_of_a_small_workload_overrule_its_status() -> None:
     reader = reader_of(pod("db-0"), wanted={"db": Controller(app("db"), 50, 50)})
     assert read_health(reader, DB) == Health(50, 1, 0)
