@@ -72,8 +72,8 @@ def _problem_of_detach(run: Timeline, life: Life, first: StoreEvent) -> str:
     ended = next((each.at for each in since if not _stays_detached(each.obj)), run.end_of(life))
     moves = [each for each in run.moves if each.at <= ended and first.at <= each.end]
     moves = [e for e in moves if e.node == node_of(pod) or namespace_of(pod) in e.failed]
-    # A move can also begin while healing awaits the replacement of a dead Pod.
-    if any(each.at <= first.at for each in moves):
+    # Healing can detach a dead Pod shortly before a move, or as soon as that has ended.
+    if any(each.at <= first.at < each.end for each in moves):
         is_only_pod = [
             e["spec"]["replicas"] for e in run.before("Deployment", first.at, namespace_of(pod))
         ] == [1]
