@@ -221,7 +221,9 @@ class Hearing:
 
     def _has_worked_before(self, pod: Pod, workload: Workload) -> bool:
         """Return whether the Pod's version was healthy on an old node that it has left since."""
-        versions = ",".join((self.trial.versions, *(each.versions for each in self.rotations)))
+        # A Pod can have come from the old node of another NodePool.
+        trials = (self.trial, *filter(None, (pool.trial for pool in self.reader.pools())))
+        versions = ",".join(each.versions for each in (*trials, *self.rotations))
         moved = chain.from_iterable(each.workloads for each in self.rotations)
         known = {*versions.split(","), *map(workload_hash, moved)}
         # The graceful drain moves a Ready Pod with a restart, which changes the template but not the version.

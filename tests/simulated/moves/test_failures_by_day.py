@@ -22,14 +22,16 @@ from tests.support.twin.timeline import Timeline
 pytestmark = pytest.mark.long
 
 
-def play(*arrivals: Arrival, until: timedelta) -> Timeline:
+def play(*arrivals: Arrival, until: timedelta, **features: object) -> Timeline:
     incident = (set_images("weak", 20 * MINUTE), at(9 * HOUR, fail_on_image, image="weak"))
-    cluster = with_features(following(None), drift={"soak": "20h"})
+    cluster = with_features(following(None), drift={"soak": "20h"}, **features)
     return playing.play(replace(cluster, arrivals=(*arrivals, *incident), duration=until))
 
 
-def test_two_nodepools_halt_although_their_canaries_have_exchanged_pods() -> None:
-    run = play(*pairs("app", 2), *apps(0), *pairs("other", 2, 16 * MINUTE), until=10 * HOUR)
+@pytest.mark.parametrize("detaches", [False, True])
+def test_two_nodepools_halt_although_their_canaries_have_exchanged_pods(detaches: bool) -> None:
+    arrivals = (*pairs("app", 2), *apps(0), *pairs("other", 2, 16 * MINUTE))
+    run = play(*arrivals, until=10 * HOUR, safety={"detachPods": detaches})
     assert halted_pools(run, run.cluster.end) == {POOL, SPOT}
 
 
