@@ -223,7 +223,8 @@ class Hearing:
         """Return whether the Pod's version was healthy on an old node that it has left since."""
         # A Pod can have come from the old node of another NodePool.
         trials = (self.trial, *filter(None, (pool.trial for pool in self.reader.pools())))
-        versions = ",".join(each.versions for each in (*trials, *self.rotations))
+        records: tuple[Trial | VerificationRecord, ...] = (*trials, *self.rotations)
+        versions = ",".join(each.versions for each in records)
         moved = chain.from_iterable(each.workloads for each in self.rotations)
         known = {*versions.split(","), *map(workload_hash, moved)}
         # The graceful drain moves a Ready Pod with a restart, which changes the template but not the version.
