@@ -11,6 +11,7 @@ from typing import Annotated, Any, Final, NotRequired, TypedDict
 from pydantic import Field, StrictInt
 
 from hooks.protocol.errors import ShapeError
+from hooks.protocol.quotes import Quoted
 from hooks.rotation.model.durations import parse_time, parse_timestamp
 from hooks.rotation.model.nodes import Taint
 from hooks.rotation.model.quantity import Resources, parse_quantity
@@ -37,7 +38,7 @@ class ConditionDetail(ConditionShape):
     """An entry of ``status.conditions``, including its reason and message."""
 
     reason: NotRequired[str | None]
-    message: NotRequired[str | None]
+    message: NotRequired[Quoted | None]
     lastTransitionTime: NotRequired[str | None]
 
 

@@ -18,6 +18,7 @@ from hooks.protocol.common_fields import (
     RequirementShape,
     TaintShape,
 )
+from hooks.protocol.quotes import Quoted
 
 
 class KnownAnnotations(TypedDict, total=False):
@@ -137,7 +138,7 @@ class Waiting(TypedDict, total=False):
     """Why a container has not started."""
 
     reason: str | None
-    message: str | None
+    message: Quoted | None
 
 
 class ContainerRun(TypedDict, total=False):
@@ -337,7 +338,7 @@ class PodStatus(ResourceStatus, total=False):
 
     phase: str | None
     reason: str | None
-    message: str | None
+    message: Quoted | None
     startTime: str | None
     resize: str | None
     containerStatuses: list[ResourceStatus] | None

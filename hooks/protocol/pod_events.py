@@ -3,13 +3,18 @@
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from hooks.protocol.quotes import without_credentials
 from hooks.rotation.model.pods import PodEvent
 
 
 def parse_pod_events(events: Iterable[Mapping[str, Any]]) -> tuple[PodEvent, ...]:
     """Return the Events with the latest one last."""
     return tuple(
-        PodEvent(str(event.get("reason")), str(event.get("note")), event.get("type") == "Warning")
+        PodEvent(
+            str(event.get("reason")),
+            without_credentials(str(event.get("note"))),
+            event.get("type") == "Warning",
+        )
         for event in sorted(events, key=_last_seen)
     )
 
