@@ -13,7 +13,7 @@ from hooks.cluster.parsing import parse_named
 from hooks.cluster.patches import patch_between, update_map
 from hooks.cluster.resources import REPLICASETS, Resource
 from hooks.cluster.responses import Json
-from hooks.protocol.core import parse_pod
+from hooks.protocol.core import detached_revision, parse_pod
 
 type GetObject = Callable[[Resource, str, str], Json | None]
 """A function that reads an object by its kind, name and namespace, or returns None."""
@@ -23,7 +23,7 @@ _HASH: Final = names.POD_TEMPLATE_HASH_LABEL
 def detach_patch(get: GetObject, obj: Json) -> list[Json]:
     """Return the patch that detaches the Pod, or an empty list if no Deployment has created it."""
     meta = obj["metadata"]
-    deployment = _deployment_behind(get, obj)
+    deployment = deployment_behind(get, obj)
     if deployment is None or _HASH not in meta["labels"]:
         return []
     wanted = deepcopy(obj)
@@ -39,7 +39,7 @@ def restore_patch(get: GetObject, obj: Json) -> list[Json]:
     The ReplicaSet then has a Pod too many, and deletes one. It prefers a Pod that is not Ready.
     """
     meta = obj["metadata"]
-    deployment = _deployment_behind(get, obj)
+    deployment = deployment_behind(get, obj)
     if deployment is None or _HASH in meta["labels"]:
         return []
     others = [each for each in meta["ownerReferences"] if each["uid"] != deployment["uid"]]
@@ -47,13 +47,13 @@ def restore_patch(get: GetObject, obj: Json) -> list[Json]:
     if others == meta["ownerReferences"]:
         return []
     wanted = deepcopy(obj)
-    update_map(wanted, ["metadata", "labels"], {_HASH: meta["labels"][names.DETACHED]})
-    update_map(wanted, ["metadata", "labels"], {names.DETACHED: None})
+    labels = {_HASH: detached_revision(meta["labels"]), **dict.fromkeys(names.DETACHED_LABELS)}
+    update_map(wanted, ["metadata", "labels"], labels)
     update_map(wanted, ["metadata"], {"ownerReferences": others or None})
     return patch_between(obj, wanted)
 
 
-def _deployment_behind(get: GetObject, obj: Json) -> Json | None:
+def deployment_behind(get: GetObject, obj: Json) -> Json | None:
     """Return the owner reference to the Deployment that controls the ReplicaSet that has created the Pod."""
     pod = parse_named(parse_pod, "Pod", obj)
     if pod.controller_kind != "ReplicaSet" or pod.deleting:

@@ -236,7 +236,8 @@ def _list_detached(editor: BulkEditor) -> list[Json]:
         pod = parse_pod_leniently(obj)
         return pod.detached and not pod.deleting
 
-    return editor.list_where(POD, is_detached, labels=names.DETACHED) or []
+    lists = (editor.list_where(POD, is_detached, labels=key) for key in names.DETACHED_LABELS)
+    return [pod for listed in lists for pod in listed or ()]
 
 
 def _restore(editor: BulkEditor, obj: Json) -> None:

@@ -15,6 +15,7 @@ from hooks.protocol import placement
 from hooks.protocol.common_fields import (
     READY,
     OwnerShape,
+    Quantities,
     condition_problem,
     is_condition_true,
     parse_quantities,
@@ -215,7 +216,7 @@ def pod_from(shape: PodShape) -> Pod:
     replica_set = _replica_set_before_detach(meta)
     if replica_set:
         owner = {"kind": "ReplicaSet", "name": replica_set}
-        labels = {**labels, names.POD_TEMPLATE_HASH_LABEL: labels[names.DETACHED]}
+        labels = {**labels, names.POD_TEMPLATE_HASH_LABEL: detached_revision(labels)}
     states = (
         *(status.get("initContainerStatuses") or ()),
         *(status.get("containerStatuses") or ()),
@@ -247,7 +248,7 @@ def pod_from(shape: PodShape) -> Pod:
         ),
         overhead=parse_quantities(spec.get("overhead"), "spec.overhead"),
         pod_requests=parse_quantities(pod_level.get("requests"), "spec.resources.requests"),
-        pod_limits=parse_quantities(pod_level.get("limits"), "spec.resources.limits"),
+        pod_limits=_limits(pod_level.get("limits"), "spec.resources.limits"),
         pod_granted=_granted_resources(status) if pod_level else None,
         may_be_resized=meta.get("generation") != 1 and "vpa_updates" not in annotations,
         resize_infeasible=_is_resize_infeasible(status),
@@ -296,13 +297,19 @@ def pod_from(shape: PodShape) -> Pod:
     )
 
 
+def detached_revision(labels: Mapping[str, str]) -> str:
+    """Return the ``pod-template-hash`` that a Pod had before its detach, or "" for any other Pod."""
+    return next(filter(None, map(labels.get, names.DETACHED_LABELS)), "")
+
+
 def _replica_set_before_detach(meta: ObjectMeta) -> str:
     """Return the name of the ReplicaSet that a detached Pod has come from, or "" for any other Pod."""
     labels = meta.get("labels") or {}
-    if names.DETACHED not in labels or names.POD_TEMPLATE_HASH_LABEL in labels:
+    revision = detached_revision(labels)
+    if not revision or names.POD_TEMPLATE_HASH_LABEL in labels:
         return ""
     for owner in meta.get("ownerReferences") or ():
-        name = f"{owner['name']}-{labels[names.DETACHED]}"
+        name = f"{owner['name']}-{revision}"
         # Anyone who may edit the Pod can set its labels and owners, but nobody can change its name.
         is_origin = meta["name"].startswith(f"{name}-"[:_MAX_GENERATED_PREFIX])
         if is_origin and owner["kind"] == names.DEPLOYMENT_KIND and not owner.get("controller"):
@@ -361,11 +368,17 @@ def _container(shape: ContainerShape, status: ResourceStatus, field: str) -> Con
     resources = shape.get("resources") or {}
     return Container(
         requests=parse_quantities(resources.get("requests"), f"{field}.resources.requests"),
-        limits=parse_quantities(resources.get("limits"), f"{field}.resources.limits"),
+        limits=_limits(resources.get("limits"), f"{field}.resources.limits"),
         restartable=shape.get("restartPolicy") == _ALWAYS,
         granted=_granted_resources(status),
         name=shape.get("name") or "",
     )
+
+
+def _limits(quantities: Quantities | None, field: str) -> Resources:
+    """Return the limits, except for those that reserve nothing and never count as a request."""
+    limits = parse_quantities(quantities, field)
+    return {name: amount for name, amount in limits.items() if name not in {"pids", "swap"}}
 
 
 def _granted_resources(status: ResourceStatus) -> Resources | None:

@@ -211,7 +211,7 @@ def _as_json(change: Change) -> dict[str, object]:
 
 
 def _format_change(change: Change, *, dry_run: bool) -> str:
-    if names.DETACHED in change.keys:
+    if names.POD_TEMPLATE_HASH_LABEL in change.keys:
         return f"{_object_name(change)}: {'would be ' * dry_run}given back to its ReplicaSet"
     removed = "would be removed" if dry_run else "removed"
     keys = ", ".join(change.keys) + " " if change.keys else ""

@@ -1,5 +1,7 @@
 """Checks that no Pod has been left outside its ReplicaSet, where it would never get a new release."""
 
+from functools import partial
+
 from hooks import names
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.resources import PODS
@@ -13,7 +15,8 @@ from noderotation.doctor.results import Outcome, failed, passed
 
 def check_detached_pods(installation: Installation) -> Outcome | None:
     """Return whether noderotation will give back each detached Pod, or None if there is no such Pod."""
-    listed = installation.client.first(PODS.collection_path(), MAX_OBJECTS, labels=names.DETACHED)
+    first = partial(installation.client.first, PODS.collection_path(), MAX_OBJECTS)
+    listed = (pod for key in names.DETACHED_LABELS for pod in first(labels=key))
     pods = [pod for pod in map(parse_pod_leniently, listed) if pod.detached and not pod.deleting]
     if not pods:
         return None

@@ -13,6 +13,8 @@ _MUST_BE_TRUE: Final = frozenset(
         "KernelReady",
         "NetworkingReady",
         "StorageReady",
+        # karpenter-provider-aws sets this one from EC2's reachability checks.
+        "EC2StatusReady",
         # The repair policy of karpenter-provider-azure.
         "kubernetes.azure.com/NodeHealthy",
     }

@@ -36,6 +36,13 @@ _LABEL_ALIASES: Final = {
 _WELL_KNOWN_LABELS: Final = frozenset(
     {*_LABEL_ALIASES.values(), "node.kubernetes.io/windows-build"}
 )
+_DEVICE_LABELS: Final = (
+    names.INSTANCE_TYPE_LABEL,
+    # EKS Auto Mode offers a node's devices either to ResourceClaims or to a device plugin.
+    "eks.amazonaws.com/device-manager-efa",
+    "eks.amazonaws.com/device-manager-nvidia",
+)
+"""The labels that decide which devices a node offers to ResourceClaims."""
 _NODE_GROUP_LABELS: Final = frozenset(
     {"eks.amazonaws.com/nodegroup", "eks.amazonaws.com/capacityType"}
 )
@@ -108,7 +115,7 @@ def node_constraints_of(pod: Pod, old: Node) -> Iterator[NodeConstraint]:
                 pod, f"PersistentVolumeClaim {volume.claim!r}", volume.node_terms, implied=True
             )
     if pod.claims_devices:
-        keep_labels[names.INSTANCE_TYPE_LABEL] = "resourceClaims"
+        keep_labels |= dict.fromkeys(_DEVICE_LABELS, "resourceClaims")
     for key in sorted(keep_labels.keys() & old.labels.keys()):
         yield NodeConstraint(
             pod, keep_labels[key], ((Requirement(key, "In", (old.labels[key],)),),), implied=True

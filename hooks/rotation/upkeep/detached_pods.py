@@ -25,7 +25,9 @@ from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.model.writes import RestorePod
 from hooks.rotation.move.detached import is_superseded
 
-_DETACHED: Final = Selector(match_expressions=(Requirement(names.DETACHED, "Exists"),))
+_DETACHED: Final = tuple(
+    Selector(match_expressions=(Requirement(key, "Exists"),)) for key in names.DETACHED_LABELS
+)
 
 
 def with_detached_pods(view: View, decision: Decision) -> Decision:
@@ -69,7 +71,9 @@ def _workloads_in_move(reader: Reader, lane: Lane) -> list[Workload]:
 
 
 def _left_behind(view: View) -> list[Pod]:
-    listed = view.reader.active_pods(None, _DETACHED, WHOLE_LIST_LIMIT)
+    listed = (
+        pod for each in _DETACHED for pod in view.reader.active_pods(None, each, WHOLE_LIST_LIMIT)
+    )
     return [
         pod for pod in listed if pod.detached and not pod.deleting and not _is_needed(view, pod)
     ]

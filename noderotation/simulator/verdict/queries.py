@@ -32,7 +32,7 @@ CLOSED = f"{PREFIX}closed"
 MOVE = f"{PREFIX}move"
 RETURNS = f"{PREFIX}returns"
 REPAIR = f"{PREFIX}repair"
-DETACHED = f"{PREFIX}detached"
+DETACHED = f"pod-template-hash.{PREFIX}detached"
 HELD = f"{PREFIX}held"
 _OF_A_HELD_NODE = frozenset({HELD, DO_NOT_DISRUPT_OWNED})
 """The marks that keep Karpenter away from a Drifted Node, if its NodePool's manifest lists the budgets."""

@@ -124,10 +124,18 @@ def _verdict_of_doctor(it: App) -> Object | None:
 
 
 @pytest.mark.long
-def test_doctor_finds_the_detached_pod_and_sweep_gives_it_back() -> None:
+@pytest.mark.parametrize("label", names.DETACHED_LABELS)
+def test_doctor_finds_the_detached_pod_and_sweep_gives_it_back(label: str) -> None:
     seen: list[Object | None] = []
 
     def uninstall(it: App) -> None:
+        (pod,) = filter(is_detached, it.pods())
+        # Cilium gives the Pod another identity if any other label changes.
+        assert all(
+            key.startswith(HASH) for key in labels_of(pod).keys() ^ labels_of(it.pods()[-1]).keys()
+        )
+        labels = {names.DETACHED: None, label: labels_of(pod)[names.DETACHED]}
+        it.api.patch("Pod", name_of(pod), {"metadata": {"labels": labels}}, "web")
         seen.append(_verdict_of_doctor(it))
         _remove_noderotation(it)
         seen.append(_verdict_of_doctor(it))

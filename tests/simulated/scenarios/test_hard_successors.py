@@ -293,12 +293,13 @@ def _successor_with(stage: Pools, condition: str, *, shared: bool = False) -> tu
     return old, new
 
 
-def test_the_drain_waits_until_the_successor_is_healthy(stage: Pools) -> None:
-    old, new = _successor_with(stage, "AcceleratedHardwareReady=False")
+@pytest.mark.parametrize("condition", ["AcceleratedHardwareReady", "EC2StatusReady"])
+def test_the_drain_waits_until_the_successor_is_healthy(stage: Pools, condition: str) -> None:
+    old, new = _successor_with(stage, f"{condition}=False")
     assert _nodes(stage) == {old, new}
     (warning,) = stage.told("HostUnhealthy")
-    assert f"{new} reports AcceleratedHardwareReady=False" in warning
-    _report(stage, new, "AcceleratedHardwareReady=True")
+    assert f"{new} reports {condition}=False" in warning
+    _report(stage, new, f"{condition}=True")
     stage.pause(60)
     assert _nodes(stage) == {new}
 

@@ -40,7 +40,6 @@ from tests.support.api.live import POD, Json
 from tests.support.objects.rollouts import SINGLE, owners
 from tests.support.objects.workloads import APP, app_of, replica_sets
 from tests.support.objects.world import workload
-from tests.support.search.apps import is_detached
 from tests.support.search.clock import time_at
 from tests.support.search.deployments import REPLICA_SET, replica_set_of
 from tests.support.search.detaching import is_refused, pdb
@@ -179,8 +178,10 @@ class Hands:
         namespace: str | None = None,
         labels: str = "",
     ) -> list[Json]:
-        if labels == names.DETACHED:
-            return [pod.obj for pod in self.whole("apps") if is_detached(pod)]
+        if labels in names.DETACHED_LABELS:
+            return [
+                pod.obj for pod in self.whole("apps") if labels in pod.obj["metadata"]["labels"]
+            ]
         if labels:
             assert kind.plural == POD
             return [pod.obj for pod in self.whole("apps") if labels == f"{APP}={app_of(pod.obj)}"]

@@ -25,7 +25,8 @@ docs/reference/safety.md#a-pdb-that-allows-no-eviction.
 
 
 def is_detached(pod: Obj) -> bool:
-    return "noderotation.io/detached" in labels_of(pod)
+    # Release 0.8.0 has stored the label without its first part.
+    return any(key.endswith("noderotation.io/detached") for key in labels_of(pod))
 
 
 def can_be_detached(run: Timeline, pod: Obj, at: datetime) -> bool:

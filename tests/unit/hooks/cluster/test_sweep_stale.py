@@ -155,7 +155,8 @@ def test_a_second_sweep_has_nothing_to_do(cluster: StandIn, connection: Connecti
 
 def test_anchors_are_read_after_the_artifacts(cluster: StandIn, connection: Connection) -> None:
     sweep_stale(connection, NAMESPACE, NOW)
-    assert [seen.path for seen in cluster.seen[:5]] == [PODS, "/api/v1/pods", NODES, CLAIMS, POOLS]
+    detached = ["/api/v1/pods" for _ in names.DETACHED_LABELS]
+    assert [seen.path for seen in cluster.seen[:6]] == [PODS, *detached, NODES, CLAIMS, POOLS]
 
 
 def test_a_rotation_that_starts_in_between_is_not_swept(

@@ -31,7 +31,7 @@ def test_the_page_about_the_state_lists_every_annotation() -> None:
         names.OUTCOME_LABEL,
         names.ENDED_ON_LABEL,
         names.NODE_AGE,
-    } | {names.DO_NOT_DISRUPT}
+    } | {names.DO_NOT_DISRUPT, names.DETACHED}
 
 
 @pytest.mark.parametrize("page", ["CONTRIBUTING.md", "SECURITY.md"])

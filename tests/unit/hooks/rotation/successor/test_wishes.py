@@ -20,7 +20,8 @@ from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.reports.events import pods_may_wait_events
 from hooks.rotation.successor.node_fit import AvoidReason, Host, first_fit_failure
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
-from hooks.rotation.successor.pod_constraints import combine_pod_constraints
+from hooks.rotation.successor.pod_constraints import combine_pod_constraints, node_constraints_of
+from hooks.rotation.successor.pod_requests import effective_requests
 from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
 from tests.support.rotation.old_node import CLAIM, NODE, POLICY, POOL, workload
 from tests.support.scenarios.stage import Object
@@ -76,6 +77,25 @@ def asked(*pods: Pod) -> list[Object]:
 )
 def test_a_wish_becomes_what_karpenter_can_be_asked_for(spec: Object, rules: list[Object]) -> None:
     assert asked(pod(spec)) == rules
+
+
+@pytest.mark.parametrize("device", ["nvidia", "efa"])
+def test_a_pod_with_resource_claims_keeps_the_device_manager_of_eks_auto_mode(device: str) -> None:
+    key = f"eks.amazonaws.com/device-manager-{device}"
+    old = replace(OLD, labels={**OLD.labels, key: "dra"})
+    claiming = pod({"resourceClaims": [{"name": "gpu"}]})
+    found = combine_pod_constraints(ZONED, old, [claiming])
+    assert not isinstance(found, str)
+    assert found[key] == (Requirement(key, "In", ("dra",)),)
+    for manager, fits in (("dra", True), ("device-plugin", False)):
+        new = replace(old, labels={**old.labels, key: manager})
+        assert all(each.is_met(new) for each in node_constraints_of(claiming, old)) is fits
+
+
+def test_the_limits_pids_and_swap_request_nothing() -> None:
+    container = {"resources": {"limits": {"cpu": "1", "swap": "1Gi"}}}
+    limited = pod({"containers": [container], "resources": {"limits": {"pids": "2048"}}})
+    assert effective_requests(limited) == {"cpu": 1}
 
 
 @pytest.mark.parametrize(("labels", "rules"), [({}, []), ({ZONE: "a__c"}, [rule(ZONE, "In", "a")])])
