@@ -111,6 +111,11 @@ def _check_address(text: str) -> None:
         raise ValueError('must be an address and a port, like ":8080" or "[::]:8080"')
 
 
+def parse_port(text: str) -> int | None:
+    """Parse the number of a port, or return None for an empty text."""
+    return _parse_count(2**16 - 1, 5, text) if text else None
+
+
 def parse_threads(text: str) -> int:
     """Parse the number of threads."""
     return _parse_count(MAX_THREADS, 3, text)

@@ -35,7 +35,8 @@ class Settings:
     """
 
     token_file: Path | None
-    """The file with Metacontroller's bearer token. If None, no hook that needs a token is served."""
+    """The file with the token of Metacontroller or of the API server. If None, no token is accepted."""
+    local_port: int | None
     namespace: str
     bind: tuple[str, ...]
     """The addresses to listen on.
@@ -76,6 +77,11 @@ class Settings:
     tls_key_file: Path | None
     client_ca_file: Path | None
     """The file with the CAs for client certificates. If None, the webhook requests no client certificate."""
+
+    @property
+    def local_address(self) -> tuple[str, int] | None:
+        """The host and port at which the hooks need no token, or None if they need it everywhere."""
+        return None if self.local_port is None else ("127.0.0.1", self.local_port)
 
     @property
     def write_time(self) -> timedelta:
@@ -128,11 +134,17 @@ class Option:
 OPTIONS: Final = (
     Option(
         "token_file",
-        None,
-        "The file with the bearer token that Metacontroller must send to this server. The server "
-        "rereads the file "
-        "for each request.",
+        "",
+        "The file with the token that a caller must send: Metacontroller as a bearer token, and the API "
+        "server at the end of the eviction webhook's path. The server rereads the file for each request. "
+        "It is required, unless the hook server has a local port.",
         setting_values.parse_path,
+    ),
+    Option(
+        "local_port",
+        "",
+        "A port on 127.0.0.1, at which a Metacontroller in the same Pod calls the hooks without a token.",
+        setting_values.parse_port,
     ),
     Option(
         "namespace",
@@ -302,7 +314,7 @@ OPTIONS: Final = (
 _EVICTION_OVERRIDES: Final[Mapping[str, tuple[str | None, Callable[[str], object]]]] = (
     MappingProxyType(
         {
-            "token_file": ("", setting_values.parse_path),
+            "token_file": (None, setting_values.parse_path),
             "bind": (":8443,:8080", setting_values.parse_eviction_bind),
             # Admission requests are small, and any client may send one. 3Mi is the API server's own limit
             # for a request body.
@@ -349,6 +361,12 @@ def read_settings(environ: Mapping[str, str], only: Only | None = None) -> Setti
         except ValueError as error:
             found = " (the value is not shown)" if option.is_secret else f", not {text[:80]!r}"
             problems.append(f"{option.variable} {error}{found}")
+    if only is None and values["token_file"] is None and not environ.get(f"{PREFIX}LOCAL_PORT"):
+        problems.insert(
+            0,
+            f"{PREFIX}TOKEN_FILE is required but not set. Name the file with Metacontroller's bearer"
+            f" token, or set {PREFIX}LOCAL_PORT if Metacontroller runs in the same Pod.",
+        )
     if values.get("notify_urls_file") and values.get("cluster_name") == "":
         problems.append(
             f"{PREFIX}CLUSTER_NAME is required for notifications but not set. Write a name that tells"

@@ -1,5 +1,6 @@
 # This kustomization installs what the Helm chart installs without values, except for Metacontroller and the alerts.
-# It needs Metacontroller, cert-manager and the Secret with the hook token (docs/guides/install-options.md#kustomize).
+# Your overlay adds overlays/own-metacontroller, or the cluster has a Metacontroller and the Secret with the hook token.
+# It also needs cert-manager, and a token for the eviction webhook (docs/guides/install-options.md#kustomize).
 # Do not set `namespace:` here, because the Roles for Events must stay in the namespace `default`.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -7,6 +8,7 @@ resources:
   - ../crds
   - hooks
   - permissions
+  - admission
   - metacontroller
   - drain
   - certificate

@@ -3,9 +3,7 @@
 The caller is always checked before any of the body is read.
 """
 
-import base64
 import hmac
-from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -24,7 +22,7 @@ from hooks.app.errors import JSON
 
 @dataclass(frozen=True, slots=True)
 class HookToken:
-    """The bearer token that callers of the hooks must present, stored in the file at ``path``.
+    """The token that callers must present, stored in the file at ``path``.
 
     The file is read for every request, because it may be replaced at any time. If ``path`` is None,
     every caller is rejected.
@@ -53,14 +51,11 @@ class HookToken:
         return hmac.compare_digest(self.read(), presented)
 
 
-def check_token(token: HookToken) -> None:
-    """Raise Unauthorized unless the current request has the correct bearer token.
+def check_token(token: HookToken, presented: bytes | None) -> None:
+    """Raise Unauthorized unless ``presented`` is the token.
 
     Raise ServiceUnavailable if the server cannot load its own token.
     """
-    presented = presented_token(
-        lambda name: request.headers.get(name, "").encode("latin-1", "replace")
-    )
     try:
         admitted = token.admits(presented or b"")
     except (OSError, ValueError) as error:
@@ -69,19 +64,10 @@ def check_token(token: HookToken) -> None:
         raise Unauthorized("The bearer token is missing or wrong.")
 
 
-def presented_token(header: Callable[[str], bytes]) -> bytes | None:
-    """Return the token that a request carries, or None. ``header`` returns a header's value by its name."""
-    scheme, _, bearer = header("authorization").partition(b" ")
-    if scheme.lower() == b"bearer":
-        return bearer.strip()
-    # A Metacontroller without access to Secrets can send the token only as the password of its HTTP
-    # proxy (docs/reference/security.md).
-    scheme, _, encoded = header("proxy-authorization").partition(b" ")
-    try:
-        credentials = base64.b64decode(encoded.strip(), validate=True)
-    except ValueError:
-        return None
-    return credentials.partition(b":")[2] if scheme.lower() == b"basic" else None
+def bearer_token(authorization: bytes) -> bytes | None:
+    """Return the bearer token in the value of an Authorization header, or None."""
+    scheme, _, token = authorization.partition(b" ")
+    return token.strip() if scheme.lower() == b"bearer" else None
 
 
 def check_content_type() -> None:

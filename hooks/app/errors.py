@@ -22,6 +22,7 @@ from werkzeug.exceptions import (
     UnsupportedMediaType,
 )
 
+from hooks import names
 from hooks.cluster.errors import ClusterError
 from hooks.protocol.errors import ShapeError
 
@@ -85,7 +86,7 @@ def error_response(error: Exception) -> Response:
     """Log an exception and return its JSON error response. An unexpected one is logged with a traceback."""
     problem = problem_of(error)
     log = get_logger()
-    log_fields = {"request_id": g.request_id, "path": request.path}
+    log_fields = {"request_id": g.request_id, "path": _loggable_path()}
     details = {"code": problem.code, "field": problem.field, "message": problem.message}
     if problem.status == INTERNAL_SERVER_ERROR:
         log.error("request failed", **log_fields, exc_info=error)
@@ -98,6 +99,12 @@ def error_response(error: Exception) -> Response:
     if isinstance(error, MethodNotAllowed):
         response.headers["Allow"] = ", ".join(sorted(error.valid_methods or ()))
     return response
+
+
+def _loggable_path() -> str:
+    """Return the request's path, without the token that follows the path of the eviction webhook."""
+    before, webhook, _ = request.path.partition(names.ADMISSION_EVICTION)
+    return before + webhook
 
 
 def json_response(value: Mapping[str, object], status: int = 200) -> Response:

@@ -1,8 +1,9 @@
 """Creates the Flask application that routes HTTP requests to the hooks and the admission webhook.
 
 This module sets each request's deadline, and checks the caller before any of the body is read. A hook
-call must have the bearer token. The API server sends no token, so an admission request must arrive over
-TLS instead. :mod:`hooks.server` handles certificates and slow or malformed connections.
+call must arrive at the loopback listener, or have the bearer token. The API server sends no such header, so
+an admission request must arrive over TLS, and its path must end with the token. :mod:`hooks.server` handles
+certificates and slow or malformed connections.
 """
 
 import operator
@@ -17,7 +18,7 @@ from flask import Flask, Response, after_this_request, g, request
 from werkzeug.exceptions import NotFound, ServiceUnavailable
 
 from hooks import names
-from hooks.app.checks import HookToken, check_content_type, check_token, read_body
+from hooks.app.checks import HookToken, bearer_token, check_content_type, check_token, read_body
 from hooks.app.errors import JSON, error_response, json_response
 from hooks.cluster.errors import OutOfTime
 from hooks.settings import Settings
@@ -31,6 +32,8 @@ ARRIVAL_TIME_KEY: Final = "noderotation.arrival"
 """The WSGI environ key for the time at which the request arrived, in seconds on the monotonic clock."""
 BACKGROUND_RUNNER_KEY: Final = "noderotation.later"
 """The WSGI environ key for a function that runs a job in the background, without blocking the connection."""
+LISTENER_KEY: Final = "noderotation.listener"
+"""The WSGI environ key for the host and port at which the server has accepted the connection."""
 REVIEW_TIMEOUT: Final = 3.0
 """The time limit, in seconds, for answering an admission request. The API server waits 5 seconds."""
 NO_REVIEWS: Mapping[str, Reviewer] = MappingProxyType({})
@@ -73,7 +76,7 @@ def create_app(
     """Return the Flask application that serves the hooks, admission webhooks, health checks and metrics.
 
     ``handlers`` maps each hook's path to its handler. ``reviews`` does the same for admission webhooks,
-    which are served only over TLS, need no token, and accept any Content-Type.
+    which are served only over TLS, at their path followed by the token, and accept any Content-Type.
 
     ``ready`` returns the reason why the server is not ready, or None if it is ready. ``metrics``
     records each hook response and is served at ``/metrics``. ``clock`` returns the monotonic time in
@@ -88,7 +91,7 @@ def create_app(
     def handle_hook(path: str) -> Response:
         arrival = g.arrival = request.environ.get(ARRIVAL_TIME_KEY, clock())
         g.hook = path
-        check_token(token)
+        _check_caller(settings, token)
         check_content_type()
         body = read_body(settings.body_limit)
         g.size = len(body)
@@ -100,11 +103,12 @@ def create_app(
         answer = handlers[path](body, deadline=deadline, request_id=g.request_id)
         return Response(answer, mimetype=JSON)
 
-    def handle_review(path: str) -> Response:
+    def handle_review(path: str, presented: str = "") -> Response:
         if request.environ["wsgi.url_scheme"] != "https":
             raise NotFound
         arrival = g.arrival = request.environ.get(ARRIVAL_TIME_KEY, clock())
         g.hook = path
+        check_token(token, presented.encode())
         body = read_body(settings.body_limit)
         g.size = len(body)
         jobs: list[Callable[[], None]] = []
@@ -122,14 +126,14 @@ def create_app(
             response.call_on_close(partial(run_in_background, job))
         return response
 
-    post_routes = [
-        *((path, handle_hook) for path in handlers),
-        *((path, handle_review) for path in reviews),
+    post_routes: list[tuple[str, str, Callable[..., Response]]] = [
+        *((path, path, handle_hook) for path in handlers),
+        *((path + end, path, handle_review) for path in reviews for end in ("", "/<presented>")),
     ]
-    for path, answer in post_routes:
+    for rule, path, answer in post_routes:
         app.add_url_rule(
-            path,
-            path,
+            rule,
+            rule,
             answer,
             methods=["POST"],
             defaults={"path": path},
@@ -139,6 +143,17 @@ def create_app(
     _instrument_requests(app, metrics, clock)
     app.register_error_handler(Exception, error_response)
     return app
+
+
+def _check_caller(settings: Settings, token: HookToken) -> None:
+    """Raise an HTTPException unless the current request may call a hook."""
+    # The caller's own address proves nothing, because the proxy of a service mesh connects from loopback.
+    if request.environ.get(LISTENER_KEY, ()) == settings.local_address:
+        return
+    if settings.token_file is None:
+        raise NotFound("This server answers only the Metacontroller in its own Pod.")
+    authorization = request.headers.get("Authorization", "").encode("latin-1", "replace")
+    check_token(token, bearer_token(authorization))
 
 
 def _call_when_sent(after_hook: Callable[[Runner], None], response: Response) -> Response:

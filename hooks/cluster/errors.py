@@ -12,7 +12,10 @@ from hooks.rotation.model.reader import ListTooLongError, ReadError, ReadTimeout
 
 DENIAL_STATUSES: Final = frozenset({400, 403, 422})
 """The HTTP statuses with which admission webhooks, RBAC and admission policies refuse a request."""
-_RBAC_DENIAL: Final = re.compile(r'cannot [a-z]+ resource "')
+OWN_POLICY: Final = "ValidatingAdmissionPolicy 'noderotation-"
+"""How the API server's refusals and warnings begin to name one of noderotation's own policies."""
+_RBAC_DENIAL: Final = re.compile(r'cannot [a-z]+ resource "|on a resource you can.t delete')
+"""The second wording is that of the admission plugin OwnerReferencesPermissionEnforcement."""
 
 
 class ClusterError(ReadError):
@@ -70,6 +73,11 @@ class Refused(ClusterError):
     def is_by_rbac(self) -> bool:
         """Whether the client lacks a permission. Otherwise admission control has denied the request."""
         return self.status == HTTPStatus.FORBIDDEN and bool(_RBAC_DENIAL.search(self.message))
+
+    @property
+    def is_by_own_policy(self) -> bool:
+        """Whether one of noderotation's own ValidatingAdmissionPolicies has denied the request."""
+        return OWN_POLICY in self.message
 
 
 class MalformedObject(ClusterError):

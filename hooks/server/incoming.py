@@ -8,10 +8,9 @@ the request line and the headers.
 import re
 from collections.abc import Callable
 from enum import Enum, auto
-from functools import partial
 from typing import Final
 
-from hooks.app.checks import presented_token
+from hooks.app.checks import bearer_token
 
 MAX_HEADER_BYTES: Final = 64 * 1024
 """The maximum size in bytes of a request's request line and headers together, or of its trailers."""
@@ -21,6 +20,7 @@ MAX_CHUNK_SIZE_LINE: Final = 1024
 _END_OF_LINE: Final = b"\r\n"
 _END_OF_HEAD: Final = b"\r\n\r\n"
 _CONTENT_LENGTH: Final = re.compile(rb"\ncontent-length:[ \t]*([0-9]{1,15})[ \t]*(?:\r|$)")
+_AUTHORIZATION: Final = re.compile(rb"\nauthorization:([^\r]*)", re.IGNORECASE)
 _CHUNKED: Final = re.compile(rb"\ntransfer-encoding:[^\r]*chunked")
 _EXPECT_CONTINUE: Final = re.compile(rb"\nexpect:[ \t]*100-continue")
 _CHUNK_SIZE: Final = re.compile(rb"([0-9a-f]{1,15})[ \t]*(?:;.*)?")
@@ -93,7 +93,7 @@ class IncomingRequest:
         head = bytes(self.data[:end])
         # If the token is rejected or the body is too large, the server neither waits for the body nor
         # buffers it. The client gets an error response without having to send the body.
-        if self._admits(presented_token(partial(_header_value, head))):
+        if self._admits(bearer_token(_authorization(head))):
             self._read_body_headers(head.lower())
         return True
 
@@ -132,9 +132,9 @@ class IncomingRequest:
         return _partial_or_overlong(len(self.data) - last_size_line_end, MAX_HEADER_BYTES)
 
 
-def _header_value(head: bytes, name: str) -> bytes:
-    """Return the value of the first header called ``name``, or nothing if there is no such header."""
-    found = re.search(rb"\n%b:([^\r]*)" % name.encode(), head, re.IGNORECASE)
+def _authorization(head: bytes) -> bytes:
+    """Return the value of the first Authorization header, or nothing if there is none."""
+    found = _AUTHORIZATION.search(head)
     return found[1].strip() if found else b""
 
 

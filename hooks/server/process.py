@@ -58,6 +58,7 @@ def gunicorn_options(
             max(BUFFER_LIMIT_BOUNDS[0], 4 * settings.body_limit), BUFFER_LIMIT_BOUNDS[1]
         )
         token = HookToken(settings.token_file)
+        local_address = settings.local_address
         certificates = serving_certificates
 
     return {
@@ -87,7 +88,8 @@ class _Server(BaseApplication):
         self._settings = settings
         self._load = load
         self._certificates = certificates
-        self._bind = [f"fd://{listen(address).detach()}" for address in settings.bind]
+        local = [":".join(map(str, settings.local_address))] if settings.local_address else []
+        self._bind = [f"fd://{listen(address).detach()}" for address in (*settings.bind, *local)]
         super().__init__()
 
     @override

@@ -19,7 +19,7 @@ from gunicorn.http import Request, RequestParser
 from gunicorn.http.errors import ParseException
 from gunicorn.workers.gthread import TConn, ThreadWorker
 
-from hooks.app.routes import ARRIVAL_TIME_KEY, BACKGROUND_RUNNER_KEY
+from hooks.app.routes import ARRIVAL_TIME_KEY, BACKGROUND_RUNNER_KEY, LISTENER_KEY
 from hooks.server.error_responses import build_error_response
 from hooks.server.reading import PARSER_READ_BYTES, BufferedRequest
 
@@ -82,12 +82,13 @@ class BufferedThreadWorker(ThreadWorker):
     ) -> Iterable[bytes]:
         """Add details about the request to ``environ``, then call the WSGI application and return its result.
 
-        The details are the request's arrival time, its URL scheme, and a function that runs a job in the
-        background.
+        The details are the request's arrival time, its listener, its URL scheme, and a function that runs a
+        job in the background.
         """
         peer = environ["gunicorn.socket"]
         environ[ARRIVAL_TIME_KEY] = self._in_flight[peer][1].arrival
         environ[BACKGROUND_RUNNER_KEY] = self._run_in_background
+        environ[LISTENER_KEY] = peer.getsockname()
         # Derive the scheme from the socket. gunicorn has one scheme for all listeners, and would let a
         # local client override it with a header.
         environ["wsgi.url_scheme"] = "https" if isinstance(peer, ssl.SSLSocket) else "http"

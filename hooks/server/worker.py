@@ -52,10 +52,11 @@ class WholeRequestWorker(BufferedThreadWorker):
     # The maximum number of bytes buffered for all incomplete request bodies together. The complete
     # requests that wait for a thread have their own allowance of the same size.
     buffer_limit: int
-    # The bearer token. Over plain HTTP, the worker reads a request's body only if the request carries
-    # this token, so that unauthenticated clients cannot fill the buffers. Over TLS, the worker skips
-    # the check: a TLS client has either presented a certificate or does not need to authenticate.
+    # The bearer token. The worker reads a request's body only if the request carries this token, so that
+    # unauthenticated clients cannot fill the buffers. The TLS listener and the loopback listener are
+    # exempt, because their callers send no such header.
     token: HookToken
+    local_address: tuple[str, int] | None
     # The TLS certificates for the server's first listening address, or None if the server has no TLS.
     certificates: Certificates | None
 
@@ -116,7 +117,8 @@ class WholeRequestWorker(BufferedThreadWorker):
         """
         conn.sock.settimeout(0)
         deadline = time.monotonic() + READ_TIME
-        admits = _accept_any_token if isinstance(conn.sock, ssl.SSLSocket) else self._is_valid_token
+        is_exempt = isinstance(conn.sock, ssl.SSLSocket) or conn.server == self.local_address
+        admits = _accept_any_token if is_exempt else self._is_valid_token
         incoming = self._reading[conn] = IncomingRequest(deadline, self.body_limit, admits)
         self.poller.register(conn.sock, EVENT_READ, partial(self._on_readable, conn))
         if pipelined:

@@ -107,6 +107,8 @@ spec:
               value: /var/run/secrets/noderotation-tls/tls.crt
             - name: NODEROTATION_TLS_KEY_FILE
               value: /var/run/secrets/noderotation-tls/tls.key
+            - name: NODEROTATION_TOKEN_FILE
+              value: /var/run/secrets/noderotation/token
           ports:
             - name: webhook
               containerPort: 8443
@@ -165,6 +167,9 @@ spec:
             - name: tls
               mountPath: /var/run/secrets/noderotation-tls
               readOnly: true
+            - name: token
+              mountPath: /var/run/secrets/noderotation
+              readOnly: true
             # The server writes its heartbeat files to /tmp, because the root file system is read-only.
             - name: tmp
               mountPath: /tmp
@@ -178,6 +183,13 @@ spec:
                 path: tls.crt
               - key: tls.key
                 path: tls.key
+        - name: token
+          secret:
+            secretName: noderotation-eviction-token
+            defaultMode: 0440
+            items:
+              - key: token
+                path: token
         - name: tmp
           emptyDir:
             medium: Memory

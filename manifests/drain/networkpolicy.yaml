@@ -18,9 +18,8 @@ spec:
     - Egress
   ingress:
     # The API server calls the webhook on this port. The rule has no `from`, because no label selects the API
-    # server, and managed clusters usually run the API server outside the cluster. The webhook verifies every
-    # request against the live objects. To restrict callers, you can require a client certificate
-    # (docs/reference/security.md#the-graceful-drains-webhook).
+    # server, and managed clusters usually run the API server outside the cluster. The webhook acts only if the
+    # request's path ends with its token (docs/reference/security.md#the-graceful-drains-webhook).
     - ports:
         - port: 8443
           protocol: TCP

@@ -20,6 +20,7 @@ webhooks:
         namespace: node-rotation-system
         name: noderotation-eviction
         port: 8443
+        # The chart or your overlay appends a slash and the token of the Secret noderotation-eviction-token.
         path: /admission/eviction
     rules:
       - apiGroups: [""]

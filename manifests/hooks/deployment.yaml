@@ -25,6 +25,8 @@ spec:
         app.kubernetes.io/name: noderotation
         app.kubernetes.io/component: hooks
         app.kubernetes.io/part-of: noderotation
+      annotations:
+        kubectl.kubernetes.io/default-container: hooks
     spec:
       serviceAccountName: noderotation-hooks
       priorityClassName: noderotation-server
@@ -100,6 +102,9 @@ spec:
                   fieldPath: metadata.namespace
             - name: NODEROTATION_PLACEHOLDER_IMAGE
               value: registry.k8s.io/pause
+            # Metacontroller sends at most 15 syncs at once, so a probe always finds a free thread.
+            - name: NODEROTATION_THREADS
+              value: "24"
             - name: NODEROTATION_TOKEN_FILE
               value: /var/run/secrets/noderotation/token
             - name: NODEROTATION_PROMETHEUS_CREDENTIALS_DIR
@@ -124,15 +129,15 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 3
-          # The liveness probe tolerates a minute of failures. While the API server is slow, all threads may
-          # be waiting for responses, and a restart would not help.
+          # A hung server stops all safety steps if Metacontroller's leader calls it, so it is restarted soon.
           livenessProbe:
             httpGet:
               path: /healthz
               port: http
-            periodSeconds: 10
+            periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 6
+            failureThreshold: 4
+            terminationGracePeriodSeconds: 1
           lifecycle:
             # The Service keeps sending requests to a Pod for a few seconds after the Pod begins to terminate.
             preStop:

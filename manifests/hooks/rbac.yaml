@@ -1,5 +1,5 @@
 # The permissions of the hook server. The comment above each rule explains why the rule is needed. The hook
-# server cannot read Secrets, and cannot create Pods: Metacontroller creates the placeholder Pods. If you
+# server cannot read Secrets. Metacontroller has its own roles, and creates the placeholder Pods. If you
 # change a rule, also change the list in tests/unit/repository/test_manifests.py.
 apiVersion: v1
 kind: ServiceAccount

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/part-of: noderotation
 rules:
   # The hook server changes two labels and one owner of a Pod, in order to take the Pod out of its ReplicaSet
-  # and to give it back. RBAC cannot restrict a patch to these fields (docs/reference/security.md).
+  # and to give it back. ../admission restricts the patch to these fields.
   - apiGroups: [""]
     resources: [pods]
     verbs: [patch]

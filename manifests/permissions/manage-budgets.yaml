@@ -7,8 +7,8 @@ metadata:
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
 rules:
-  # The hook server keeps its entries in spec.disruption.budgets, and the annotation that lists them. RBAC
-  # cannot restrict a patch to these fields (docs/reference/security.md).
+  # The hook server keeps its entries in spec.disruption.budgets, and the annotation that lists them. ../admission
+  # restricts the patch to these fields, and allows a change of the budgets only with this permission.
   - apiGroups: [karpenter.sh]
     resources: [nodepools]
     verbs: [patch]

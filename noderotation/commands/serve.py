@@ -46,8 +46,6 @@ def setting_flags[Command: Callable[..., Any]](command: Command) -> Command:
 
 def _describe_defaults(hook: Option, eviction: Option) -> str:
     """Return sentences about a setting's default in both servers, or "" if the setting is just optional."""
-    if hook.default is None:
-        return "This setting is required, unless you pass --only eviction."
     if eviction.default is None:
         return "This setting is required if you pass --only eviction."
     if hook.default != eviction.default:
@@ -75,7 +73,7 @@ def command(only: str | None, **flag_values: str | None) -> None:
     settings = _load_settings(flag_values, server)
     configure(settings.log_level)
     try:
-        certificates = _check_files(settings, server)
+        certificates = _check_files(settings)
     except (CertificateError, OSError, ValueError) as error:
         raise InputError(str(error)) from error
     try:
@@ -107,13 +105,9 @@ def _load_settings(flag_values: dict[str, str | None], only: Only | None) -> Set
         raise click.UsageError("\n".join(error.problems)) from error
 
 
-def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
-    """Verify the files that the server needs to start, and return its TLS certificates (None without TLS).
-
-    The server that Metacontroller calls (``only`` is None) needs a readable bearer token file. Any server
-    that uses TLS needs valid certificate and key files.
-    """
-    if only is None:
+def _check_files(settings: Settings) -> Certificates | None:
+    """Verify the token file and the TLS files of the settings, and return the certificates, if any."""
+    if settings.token_file is not None:
         try:
             HookToken(settings.token_file).read()
         except OSError as error:

@@ -48,8 +48,8 @@ _UNAUTHORIZED: Final = "401"
 _SAMPLE: Final = re.compile(r"^(\w+)\{(.*)\} (\S+)$", re.MULTILINE)
 _LABEL: Final = re.compile(r'(\w+)="([^"]*)"')
 _CAUSES: Final = (
-    "Check that Metacontroller runs, and read its log. If Metacontroller is not in the namespace "
-    "metacontroller, allow its namespace in the NetworkPolicy noderotation-hooks."
+    "Read the log of the container metacontroller in the hook server's Pods. If you run Metacontroller "
+    "yourself, read its log, and allow its namespace in the NetworkPolicy noderotation-hooks."
 )
 _UNAUTHORIZED_FIX: Final = (
     "Metacontroller sends a different token than noderotation expects. Replace the token as "
@@ -157,8 +157,9 @@ def _readable_counters(installation: Installation) -> tuple[_Counters, Counts]:
     """Return the first counters that can be read, with their current values."""
     problems = []
     # The shipped NetworkPolicy can block the API server's proxy to the hook server, but not the proxy to
-    # Metacontroller.
-    for source in (_hook_server_counters, _metacontroller_counters):
+    # a Metacontroller in other Pods.
+    others = () if installation.runs_metacontroller else (_metacontroller_counters,)
+    for source in (_hook_server_counters, *others):
         try:
             counters = source(installation)
             return counters, counters.read()

@@ -4,7 +4,7 @@ Each permission is one SubjectAccessReview, which the API server answers without
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final
 
 from hooks import names
@@ -113,23 +113,13 @@ def _metacontroller(installation: Installation) -> Outcome:
     needed = required.METACONTROLLER
     if installation.has_graceful_drain:
         needed += required.METACONTROLLER_FOR_DRAIN
-    controllers = installation.controllers.values()
-    reads_secrets = not any(controllers) or any(map(_refers_to_secret, controllers))
-    if reads_secrets:
-        needed += required.METACONTROLLER_FOR_TOKEN
-    user = installation.metacontroller_user
-    outcome = _review(installation, user, needed, "manifests/overlays/metacontroller-rights")
-    if not reads_secrets:
-        note = (
-            "No controller object refers to a Secret, so Metacontroller needs no access to Secrets."
-        )
-        return replace(outcome, message=f"{outcome.message} {note}")
-    return outcome
-
-
-def _refers_to_secret(controller: Json | None) -> bool:
-    hooks = (controller or {}).get("spec", {}).get("hooks") or {}
-    return any((hook.get("webhook") or {}).get("authorization") for hook in hooks.values())
+    files = "manifests/overlays/metacontroller-rights"
+    if installation.runs_metacontroller:
+        needed += required.OWN_METACONTROLLER
+        files = "manifests/overlays/own-metacontroller"
+    else:
+        needed += required.SHARED_METACONTROLLER
+    return _review(installation, installation.metacontroller_user, needed, files)
 
 
 def _review(
@@ -155,8 +145,6 @@ def _review(
         choice = f"{grant} To do without that, write {settings} in your policies."
         is_all = missing.keys() <= {one for part in declined for one in part.needed}
         fix = choice if is_all else f"{fix} {choice}"
-    if not missing.keys().isdisjoint(required.METACONTROLLER_FOR_TOKEN):
-        fix += " docs/reference/security.md describes how to run Metacontroller without access to Secrets."
     if missing.keys() <= required.OPTIONAL:
         return warning(f"{message} Most rotations work without these permissions.", fix, refusal)
     return failed(message, fix, refusal)

@@ -20,6 +20,14 @@ from noderotation.forecast.release import ALL_MANIFESTS
 
 _CHECK: Final = "protections-off"
 _FLOWSCHEMAS: Final = Resource("/apis/flowcontrol.apiserver.k8s.io/v1", "flowschemas")
+_BINDINGS: Final = Resource(
+    "/apis/admissionregistration.k8s.io/v1", "validatingadmissionpolicybindings"
+)
+_ADMISSION_POLICIES: Final = (
+    "noderotation-pod-creations",
+    "noderotation-pod-deletions",
+    "noderotation-updates",
+)
 _OPTIONS: Final = {option.field: option for option in settings.OPTIONS}
 
 
@@ -27,7 +35,7 @@ def check_protections_off(installation: Installation) -> list[Result]:
     """Return a warning for each protection that is off, or one result that says that none is."""
     results = [
         result
-        for check in (_permissions, _graceful_drain)
+        for check in (_permissions, _confinement, _graceful_drain)
         for result in run(_CHECK, partial(check, installation))
     ]
     results += (Result(_CHECK, each) for each in _policies(installation))
@@ -55,6 +63,28 @@ def _permissions(installation: Installation) -> Outcome | None:
     return warning(
         " ".join(part.off.sentence for part in declined),
         advice_to_grant(installation, *declined),
+    )
+
+
+def _confinement(installation: Installation) -> Outcome | None:
+    if installation.hook_server is None:
+        return None
+    bindings = {
+        name: find(installation.client, _BINDINGS.object_path(name)) for name in _ADMISSION_POLICIES
+    }
+    off = [
+        name
+        for name, e in bindings.items()
+        if not e or "Deny" not in e["spec"]["validationActions"]
+    ]
+    if not off:
+        return None
+    return warning(
+        "Whoever controls noderotation's Pods can change any workload, because the API server does not"
+        f" enforce these admission policies: {', '.join(off)}.",
+        installation.advice(
+            "admissionPolicies.enabled=true,admissionPolicies.action=Deny", "manifests/admission"
+        ),
     )
 
 

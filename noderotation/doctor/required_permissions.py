@@ -114,10 +114,17 @@ METACONTROLLER: Final = (
     *_rule(_WATCH, names.POLICY_GROUP, "rotationpolicies"),
     *_rule("update", names.POLICY_GROUP, "rotationpolicies/status"),
     *_rule("create update patch", "", "events"),
-    *_rule("create patch delete", "", "pods", names.NAMESPACE),
+    *_rule("create delete", "", "pods", names.NAMESPACE),
 )
-METACONTROLLER_FOR_TOKEN: Final = _rule(_WATCH, "", "secrets")
-"""Needed only if a controller object refers to the Secret with the token."""
+SHARED_METACONTROLLER: Final = (
+    *_rule(_WATCH, "", "secrets"),
+    *_rule("patch", "", "pods", names.NAMESPACE),
+)
+"""Needed only by a Metacontroller outside the hook server's Pods."""
+OWN_METACONTROLLER: Final = (
+    *_rule("create", "coordination.k8s.io", "leases", names.NAMESPACE),
+    *_rule("get update", "coordination.k8s.io", "leases", names.NAMESPACE, "noderotation-hooks"),
+)
 METACONTROLLER_FOR_DRAIN: Final = _rule(f"{_WATCH} update", "apps", "deployments")
 
 OPTIONAL: Final = frozenset(

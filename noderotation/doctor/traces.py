@@ -1,9 +1,9 @@
 """Judges Metacontroller's calls by their traces in the API, for when the call counters cannot be read.
 
-A firewall often keeps the API server from reaching the metrics ports of Pods. An idle installation writes
-nothing, so a trace can be days old, and only proves that the calls have worked. But Metacontroller calls
-the hook server periodically and reports every failure in an Event. So the calls still work if both programs
-have been running for a whole period, and no such Event is newer than the last trace.
+A firewall often keeps the API server from reaching the metrics ports of Pods. A trace only proves that
+the calls have worked, and the heartbeat can be minutes old. But Metacontroller calls the hook server
+periodically and reports every failure in an Event. So the calls still work if both programs have been running
+for a whole period, and no such Event is newer than the last trace.
 """
 
 from collections.abc import Iterator
@@ -15,9 +15,11 @@ from hooks import names
 from hooks.cluster.errors import NotServed
 from hooks.cluster.resources import NODEINVENTORIES, event_resource_of
 from hooks.cluster.responses import Json
+from hooks.protocol.heartbeat import latest_heartbeat
 from noderotation.doctor.error_events import ERROR_COUNTS_FOR, last_seen, read_error_events
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed
+from noderotation.forecast.liveness import Heartbeat, standstill_of
 
 _MAX_INVENTORIES: Final = 20
 """The number of NodeInventories to read. Each one lists all nodes of a NodePool."""
@@ -40,6 +42,14 @@ def judge_traces(installation: Installation, period: timedelta) -> Outcome:
                 f"Metacontroller cannot call noderotation, because no Pod of {program.name} is Ready.",
                 f"Run 'kubectl --namespace {program.namespace} get pods', and read the Pod's log.",
             )
+    # A Metacontroller that waits for the Lease is Ready too, so only the heartbeat shows that one leads.
+    beat = _heartbeat(installation)
+    if beat is not None:
+        read_at = installation.client.server_time() or now
+        if standstill := standstill_of(Heartbeat(beat, read_at)):
+            return failed(
+                standstill.fact, "Read the logs of Metacontroller and of the hook server."
+            )
     _require_current_statuses(installation, now)
     last_sync = max(_nodepool_sync_times(installation), default=None)
     if last_sync is None:
@@ -59,6 +69,11 @@ def judge_traces(installation: Installation, period: timedelta) -> Outcome:
         f"{last_sync:%Y-%m-%d %H:%M:%S} UTC, and Metacontroller is Ready and reports no newer error. "
         "The call counters were not available through the API server's proxy."
     )
+
+
+def _heartbeat(installation: Installation) -> datetime | None:
+    found = latest_heartbeat({each["metadata"]["name"]: each for each in installation.policies})
+    return found and found.at
 
 
 def _require_current_statuses(installation: Installation, now: datetime) -> None:
@@ -86,6 +101,8 @@ def _has_current_status(policy: Json, now: datetime) -> bool:
 def _nodepool_sync_times(installation: Installation) -> Iterator[datetime]:
     """Yield the times of the writes that the hook server makes only after a call for a NodePool."""
     client = installation.client
+    if beat := _heartbeat(installation):
+        yield beat
     with suppress(NotServed):
         for inventory in client.first(NODEINVENTORIES.collection_path(), _MAX_INVENTORIES):
             for write in inventory["metadata"].get("managedFields") or ():

@@ -44,7 +44,9 @@ def _metacontroller_crds(installation: Installation) -> Outcome:
         name = f"{plural}.metacontroller.k8s.io"
         schema = _schema(installation, name, "v1alpha1")
         if schema is None:
-            fix = installation.advice("metacontroller.install=true", "prerequisites/metacontroller")
+            fix = installation.advice(
+                "metacontroller.install=true", "manifests/overlays/own-metacontroller/crds"
+            )
             return failed(f"The CRD {name} is not installed.", fix)
         for field in ("spec.hooks.sync.version", "spec.hooks.sync.webhook.authorization"):
             if not _keeps(schema, field):

@@ -15,7 +15,6 @@ from noderotation.doctor.results import CannotCheck
 
 CONFIGMAPS: Final = Resource("/api/v1", "configmaps")
 MAX_PODS: Final = 20
-_CONTAINER_NAMES: Final = frozenset({"hooks", "eviction", "metacontroller", "metacontroller-helm"})
 
 
 def find(client: DryRunClient, path: str) -> Json | None:
@@ -47,6 +46,8 @@ class Workload:
 
     client: DryRunClient
     manifest: Json
+    container_names: tuple[str, ...] = ("hooks", "eviction")
+    """The names that the container of the program can have."""
 
     @property
     def name(self) -> str:
@@ -67,7 +68,9 @@ class Workload:
     def container(self) -> Json:
         """The container that runs the program, as opposed to a sidecar."""
         containers: list[Json] = self.pod_spec["containers"]
-        return next((one for one in containers if one["name"] in _CONTAINER_NAMES), containers[0])
+        return next(
+            (one for one in containers if one["name"] in self.container_names), containers[0]
+        )
 
     @property
     def image_tag(self) -> str:

@@ -42,17 +42,18 @@ class Standstill:
     def message(self) -> str:
         """The sentences with which ``status`` begins."""
         return (
-            f"{self._fact} No rotation continues, and no Pod goes back. Any forecast assumes that it runs"
+            f"{self.fact} No rotation continues, and no Pod goes back. Any forecast assumes that it runs"
             " again."
         )
 
     @property
     def warning(self) -> str:
         """The sentences for a command whose answer relies on a running hook server."""
-        return f"{self._fact} Nothing happens until it runs again. Run `noderotation doctor`."
+        return f"{self.fact} Nothing happens until it runs again. Run `noderotation doctor`."
 
     @property
-    def _fact(self) -> str:
+    def fact(self) -> str:
+        """The sentence that says since when nothing has been synced."""
         return (
             f"noderotation is not running: it has checked no NodePool since {local(self.since, UTC)}"
             f" ({roughly(self.length)} ago)."

@@ -12,7 +12,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
-from typing import Self, override
+from typing import Final, Self, override
 
 from hooks import names
 from hooks.app.routes import WsgiApp
@@ -23,6 +23,9 @@ from hooks.settings import Only, Settings, read_settings
 from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster
 from noderotation.simulator.cluster.httpapi import ApiServer
 from noderotation.simulator.wsgiserver import WsgiServer
+
+WEBHOOK_PATH: Final = f"{names.ADMISSION_EVICTION}/simulated"
+"""The path of the simulated webhook. Its last part is the token."""
 
 
 class _InProcess(ABC):
@@ -157,7 +160,9 @@ class EvictionServer(_InProcess):
         unused = {
             f"NODEROTATION_TLS_{which}_FILE": str(folder / which) for which in ("CERT", "KEY")
         }
-        return read_settings(unused | given, Only.EVICTION)
+        (folder / "token").write_text(WEBHOOK_PATH.rpartition("/")[2], encoding="ascii")
+        token = {"NODEROTATION_TOKEN_FILE": str(folder / "token")}
+        return read_settings(unused | token | given, Only.EVICTION)
 
     @override
     def _serving(self, settings: Settings, connection: Connection, port: int) -> WsgiServer:

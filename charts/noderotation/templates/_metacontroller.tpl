@@ -1,6 +1,6 @@
 {{/*
-Returns which Metacontroller calls the hooks, as YAML. `own` is true if this release runs it, and `namespace` is
-where it runs. If the chart was asked to install Metacontroller but has found one, `existing` names that workload.
+Returns which Metacontroller calls the hooks, as YAML. `own` is true if it runs in the hook server's Pods, and
+otherwise `namespace` is where it runs. If the chart was asked to install Metacontroller but has found one, `existing` names that workload.
 */}}
 {{- define "noderotation.metacontroller" }}
   {{- /* The search lists every workload. All templates share the root context, so they get one answer. */}}
@@ -23,8 +23,7 @@ where it runs. If the chart was asked to install Metacontroller but has found on
     {{- range $kind := list "Deployment" "StatefulSet" }}
       {{- range (lookup "apps/v1" $kind "" "").items }}
         {{- if include "noderotation.isMetacontroller" . }}
-          {{- $inRelease := eq (dig "annotations" "meta.helm.sh/release-name" "" .metadata) $.Release.Name }}
-          {{- if and $inRelease (eq (dig "labels" "app.kubernetes.io/part-of" "" .metadata) "noderotation") }}
+          {{- if eq (dig "labels" "app.kubernetes.io/part-of" "" .metadata) "noderotation" }}
             {{- $runsOwn = true }}
           {{- else }}
             {{- $name := printf "%s %s/%s" $kind .metadata.namespace .metadata.name }}

@@ -4,6 +4,12 @@
 {{- if and $drain.enabled (eq $drain.certificate "own") (not (contains "BEGIN CERTIFICATE" $drain.caBundle)) }}
   {{- fail "drain.certificate is set to 'own', but drain.caBundle contains no PEM certificate. Pass your CA certificate with --set-file drain.caBundle=ca.crt" }}
 {{- end }}
+{{- if and $drain.enabled (not $drain.token) (not .Values.token.create) (not (include "noderotation.isConnected" .)) }}
+  {{- fail "Without access to the cluster, the chart would give the eviction webhook a new token in every rendering. Set drain.token to the output of: openssl rand -hex 32" }}
+{{- end }}
+{{- if and (not (dig "readsSecrets" true .Values.metacontroller)) (not (include "noderotation.metacontroller" . | fromYaml).own) }}
+  {{- fail "metacontroller.readsSecrets=false no longer works with a Metacontroller that the chart does not run. Either delete that Metacontroller and set metacontroller.install=true, which needs no Secret. Or let it read Secrets, remove its HTTP_PROXY, and set metacontroller.readsSecrets=true." }}
+{{- end }}
 {{- with $drain.rolloutTimeout }}
   {{- $start := now }}
   {{- $seconds := ((dateModify . $start).Sub $start).Seconds }}

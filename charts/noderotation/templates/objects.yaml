@@ -13,13 +13,25 @@
 {{- end }}
 {{- $paths := list "manifests" }}
 {{- $declined := list }}
+{{- $admission := $values.admissionPolicies | default dict }}
+{{- if not (dig "enabled" true $admission) }}
+  {{- $declined = append $declined "manifests/admission" }}
+{{- end }}
+{{- if $metacontroller.own }}
+  {{- $paths = concat $paths (list "manifests/overlays/metacontroller-rights" "manifests/overlays/own-metacontroller/lease.yaml") }}
+  {{- $declined = append $declined "manifests/overlays/metacontroller-rights/shared.yaml" }}
+{{- end }}
+{{- $token := include "noderotation.tokenSecret" (dict "name" "noderotation-eviction-token" "given" $values.drain.token) | fromYaml }}
+{{- if $values.drain.enabled }}
+  {{- $_ := set $found "objects" (append $found.objects $token) }}
+{{- end }}
 {{- range $part, $file := dict "moveFirst" "move-first" "manageBudgets" "manage-budgets" "detachPods" "detach-pods" }}
   {{- if not (get $values $part).enabled }}
     {{- $declined = append $declined (printf "manifests/permissions/%s.yaml" $file) }}
   {{- end }}
 {{- end }}
 {{- if not $values.drain.enabled }}
-  {{- $declined = concat $declined (list "manifests/drain" "manifests/certificate") }}
+  {{- $declined = concat $declined (list "manifests/drain" "manifests/certificate" "manifests/overlays/metacontroller-rights/drain.yaml") }}
 {{- else if ne $certificate "cert-manager" }}
   {{- $declined = append $declined "manifests/certificate" }}
   {{- if eq $certificate "generated" }}
@@ -94,6 +106,18 @@
       {{- $_ := set $env "NODEROTATION_SUSPEND" "true" }}
     {{- end }}
     {{- include "noderotation.server" (dict "root" $ "object" . "own" $values "env" $env) }}
+    {{- if $metacontroller.own }}
+      {{- include "noderotation.addMetacontroller" (dict "root" $ "object" .) }}
+    {{- end }}
+
+  {{- else if and (hasSuffix "RoleBinding" .kind) (hasPrefix "noderotation-metacontroller" .metadata.name) }}
+    {{- $_ := set . "subjects" (list (dict "kind" "ServiceAccount" "name" "noderotation-hooks" "namespace" "node-rotation-system")) }}
+
+  {{- else if eq $it "ValidatingAdmissionPolicy/noderotation-updates" }}
+    {{- $_ := set (first .spec.variables) "expression" (printf "dyn(%s)" ($admission.toleratedPrefixes | default list | toJson)) }}
+
+  {{- else if eq .kind "ValidatingAdmissionPolicyBinding" }}
+    {{- $_ := set .spec "validationActions" (list ($admission.action | default "Deny")) }}
 
   {{- else if eq $it "Deployment/noderotation-eviction" }}
     {{- $env := deepCopy ($values.drain.env | default dict) }}
@@ -108,6 +132,8 @@
     {{- $_ = set .data "protectLastReplica" ($values.drain.protectLastReplica | default false | toString) }}
 
   {{- else if eq $it "ValidatingWebhookConfiguration/graceful-drain" }}
+    {{- $service := (first .webhooks).clientConfig.service }}
+    {{- $_ := set $service "path" (print $service.path "/" (b64dec $token.data.token)) }}
     {{- if ne $certificate "cert-manager" }}
       {{- $_ := set (first .webhooks).clientConfig "caBundle" $caBundle }}
     {{- else }}
@@ -133,6 +159,9 @@
   {{- else if eq $it "NetworkPolicy/noderotation-hooks" }}
     {{- $peer := first (first .spec.ingress).from }}
     {{- $_ := set $peer.namespaceSelector.matchLabels "kubernetes.io/metadata.name" $metacontroller.namespace }}
+    {{- if $metacontroller.own }}
+      {{- $_ = unset .spec "ingress" }}
+    {{- end }}
 
   {{- else if eq $it "NetworkPolicy/noderotation-prometheus" }}
     {{- $port := regexFind ":[0-9]+$" (urlParse $prometheus.url).host | trimPrefix ":" }}
@@ -154,10 +183,8 @@
     {{- end }}
 
   {{- else if has .kind (list "DecoratorController" "CompositeController") }}
-    {{- if not (dig "readsSecrets" true $values.metacontroller) }}
-      {{- range .spec.hooks }}
-        {{- $_ := unset .webhook "authorization" }}
-      {{- end }}
+    {{- if $metacontroller.own }}
+      {{- include "noderotation.callLocally" . }}
     {{- end }}
     {{- if $controllersAreHooks }}
       {{- $wanted = false }}

@@ -5,3 +5,4 @@ kind: Kustomization
 resources:
   - rotation.yaml
   - drain.yaml
+  - shared.yaml

@@ -15,10 +15,9 @@ rules:
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [get, list, watch]
-  # Metacontroller finds the hook token by watching all Secrets, and it watches namespaces for each
-  # controller. Without these permissions, Metacontroller waits forever.
+  # Metacontroller watches namespaces for each controller. Without this permission, it waits forever.
   - apiGroups: [""]
-    resources: [namespaces, secrets]
+    resources: [namespaces]
     verbs: [get, list, watch]
   # Metacontroller writes the state of a rotation to the NodePool's annotations.
   - apiGroups: [karpenter.sh]
@@ -78,11 +77,10 @@ metadata:
     app.kubernetes.io/component: metacontroller
     app.kubernetes.io/part-of: noderotation
 rules:
-  # Metacontroller creates and deletes placeholder Pods, in this namespace only. It needs patch if it runs
-  # with --apply-strategy=server-side-apply.
+  # Metacontroller creates and deletes placeholder Pods, in this namespace only.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [create, patch, delete]
+    verbs: [create, delete]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

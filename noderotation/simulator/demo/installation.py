@@ -8,6 +8,7 @@ from typing import Final
 
 from hooks import names
 from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.hookserver import WEBHOOK_PATH
 
 _HELD_BY: Final = {"namespace": names.NAMESPACE, "name": "noderotation-hook-token"}
 """The Secret with the token."""
@@ -129,7 +130,7 @@ def webhook() -> Obj:
         "namespace": namespace,
         "name": name,
         "port": port,
-        "path": names.ADMISSION_EVICTION,
+        "path": WEBHOOK_PATH,
     }
     return {
         "apiVersion": "admissionregistration.k8s.io/v1",

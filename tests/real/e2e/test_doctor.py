@@ -28,7 +28,7 @@ from tests.support.real.e2e.stage import HookServer
 from tests.support.real.e2e.visible import denial, present, thing, visibly_running
 from tests.support.real.e2e.world import World
 from tests.support.real.prometheus import real_prometheus
-from tests.support.repository.manifest_files import MOVE_FIRST
+from tests.support.repository.manifest_files import DETACH_PODS, MOVE_FIRST
 from tests.support.scenarios.policies import policy
 from tests.support.waiting import wait_until
 
@@ -281,6 +281,25 @@ def test_move_first_needs_the_permission_to_evict_and_the_taint(
         "kubectl apply -f manifests/permissions/move-first.yaml" in missing["move-eviction"]["fix"]
     )
     assert missing["hook-server-permissions"]["message"].endswith(": create pods/eviction.")
+
+
+def test_a_detach_needs_the_permission_to_delete_where_owners_are_enforced(
+    plane: ControlPlane, doctor: Doctor
+) -> None:
+    """The control plane has the admission plugin OwnerReferencesPermissionEnforcement."""
+    role, _ = DETACH_PODS
+    without = role | {"rules": [rule for rule in role["rules"] if "delete" not in rule["verbs"]]}
+    detaching = policy(POOL, suspend=True, strategy="MoveFirst", safety={"detachPods": True})
+    with present(plane, detaching):
+        doctor.until("passed", "move-detach")
+        plane.api.apply_objects(without)
+        try:
+            result = doctor.until("failed", "move-detach")["move-detach"]
+        finally:
+            plane.api.apply_objects(role)
+        doctor.until("passed", "move-detach")
+    assert "on a resource you can't delete" in result["refusal"]
+    assert "manifests/permissions/detach-pods.yaml" in result["fix"]
 
 
 def test_a_cordoned_node_proves_nothing_and_recreate_needs_no_node_patch(

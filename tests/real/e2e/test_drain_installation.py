@@ -105,13 +105,21 @@ def shell(plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> Shel
     whole = folder / "manifests" / "kustomization.yaml"
     parts = yaml.safe_load(whole.read_text()) | {"resources": ["drain", "certificate"]}
     whole.write_text(yaml.safe_dump(parts))
-    (folder / "ours").mkdir()
-    (folder / "ours" / "kustomization.yaml").write_text("resources: [../manifests]\n")
     (folder / "bin").mkdir()
     (folder / "bin" / "kubectl").symlink_to(programs(lambda _: None)["kubectl"])
     (folder / "bin" / "noderotation").symlink_to(command()[0])
     path = f"{folder / 'bin'}{os.pathsep}{os.environ['PATH']}"
-    return Shell(folder, {"PATH": path, "HOME": str(folder), "KUBECONFIG": str(plane.kubeconfig)})
+    made = Shell(folder, {"PATH": path, "HOME": str(folder), "KUBECONFIG": str(plane.kubeconfig)})
+    overlay = commands("With kustomize")[1]
+    made.quietly(f"IMAGE=noderotation-hooks; {overlay}\nsed -i /own-metacontroller/d ours/*.yaml")
+    return made
+
+
+def token_of(shell: Shell) -> str:
+    (secret,) = yaml.safe_load((shell.folder / "ours/kustomization.yaml").read_text())[
+        "secretGenerator"
+    ]
+    return str(secret["literals"][0].removeprefix("token="))
 
 
 @pytest.fixture(scope="module")
@@ -225,7 +233,9 @@ def serving(plane: ControlPlane, shell: Shell, own: list[Object]) -> Iterator[Ch
         for name, value in environment(EVICTION).items()
     }
     host, port = service(plane)
+    (shell.folder / "token").write_text(token_of(shell))
     here = {
+        "NODEROTATION_TOKEN_FILE": str(shell.folder / "token"),
         "KUBECONFIG": str(plane.credentials.kubeconfig_of("shipped", account.strip())),
         "NODEROTATION_BIND": f"{host}:{port},127.0.0.1:{plain}",
         "NODEROTATION_TLS_CERT_FILE": str(shell.folder / "tls.crt"),
@@ -283,7 +293,7 @@ class TestWithCertificatesOfOnesOwn:
             ABSENT,
         )
         assert request["kind"] == {"group": "policy", "version": "v1", "kind": "Eviction"}
-        assert {*noted.paths} == {names.ADMISSION_EVICTION}
+        assert {*noted.paths} == {webhook(plane)["clientConfig"]["service"]["path"]}
 
     def test_a_dry_run_is_asked_about_too(self, plane: ControlPlane, noted: Noted) -> None:
         del noted.requests[:]

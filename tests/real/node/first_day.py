@@ -7,7 +7,6 @@ already run.
 
 import json
 import os
-import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -19,9 +18,10 @@ from noderotation.simulator.verdict.queries import anchors, is_ready
 from tests.support.checkout import ROOT
 from tests.support.real.e2e.api import Api
 from tests.support.real.e2e.control_plane import ControlPlane
-from tests.support.real.e2e.programs import metacontroller, programs
+from tests.support.real.e2e.programs import programs
 from tests.support.real.node import layout, needs
 from tests.support.real.node.dns import serving_names
+from tests.support.real.node.metacontroller_image import push_metacontroller
 from tests.support.real.node.pool import PATIENCE
 from tests.support.real.node.registry import Registry
 from tests.support.real.shipped.following import NOON, zone_at
@@ -44,17 +44,6 @@ def user(plane: ControlPlane, tmp_path: Path) -> Iterator[Shell]:
     variables = (f"PATH={tmp_path}:{os.environ['PATH']}", f"KUBECONFIG={plane.kubeconfig}")
     with serving_names(plane.api):
         yield Shell(ROOT, (*variables, *store_variables(tmp_path)))
-
-
-def push_metacontroller(registry: Registry) -> str:
-    """Push an image that has the real program at its usual path, and return the image's name."""
-    program = metacontroller()
-    assert program, "Set METACONTROLLER to the real Metacontroller."
-    libraries = re.findall(r"/\S+", output("sh", "-c", 'ldd "$0" || true', program))
-    files = {path.lstrip("/"): Path(path).read_bytes() for path in libraries}
-    files["usr/bin/metacontroller"] = program.read_bytes()
-    registry.push_files("metacontroller", files, [], tag="v4.22.8")
-    return f"{registry.fast}/metacontroller:v4.22.8"
 
 
 def create_nodepool(api: Api, registry: Registry) -> None:

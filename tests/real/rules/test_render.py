@@ -13,6 +13,7 @@ from hooks import names
 from tests.support.checkout import ROOT
 from tests.support.real.shipped.shell import blocks
 from tests.support.repository.manifest_files import (
+    ADMISSION,
     ALL,
     EVICTION,
     HOOKS,
@@ -20,6 +21,7 @@ from tests.support.repository.manifest_files import (
     MANIFESTS,
     MOVE_FIRST,
     identity,
+    rights,
 )
 from tests.support.repository.pages import PAGES, section
 
@@ -64,7 +66,7 @@ def checkout(tmp_path: Path) -> Path:
 def test_all_objects_come_in_an_order_that_can_be_applied() -> None:
     kinds = [thing["kind"] for thing in objects(render(ROOT / "manifests"))]
     assert kinds[:2] == ["Namespace", "CustomResourceDefinition"]
-    assert len(kinds) == 46
+    assert len(kinds) == 52
     # Metacontroller calls as soon as it sees its object.
     assert kinds.index("Deployment") < kinds.index("CompositeController")
     assert kinds.index("Deployment") < kinds.index("DecoratorController")
@@ -117,12 +119,38 @@ def test_metacontroller_s_part_renders_alone_for_uninstalling() -> None:
     assert sorted(kinds) == ["CompositeController", "DecoratorController"]
 
 
+def test_with_its_own_metacontroller_no_secret_is_read_and_no_call_leaves_the_pod(
+    checkout: Path,
+) -> None:
+    overlay = {"resources": ["manifests"], "components": ["manifests/overlays/own-metacontroller"]}
+    (checkout / "kustomization.yaml").write_text(yaml.safe_dump(overlay))
+    text = render(checkout)
+    found = {identity(one): one for one in objects(text)}
+    assert "noderotation-hook-token" not in text
+    assert "$patch" not in text
+    assert not [key for key in rights(found.values()) if key[3] == "secrets"]
+    assert {word.rsplit("/", 2)[0] for word in text.split() if "://" in word} == {
+        "http://127.0.0.1:8090"
+    }
+    assert "ingress" not in found["NetworkPolicy", names.NAMESPACE, HOOKS]["spec"]
+    subjects = {each["namespace"] for one in found.values() for each in one.get("subjects", ())}
+    assert subjects == {names.NAMESPACE}
+
+    spec = found["Deployment", names.NAMESPACE, HOOKS]["spec"]
+    hooks, metacontroller = spec["template"]["spec"]["containers"]
+    assert (spec["replicas"], values(hooks)["NODEROTATION_LOCAL_PORT"]) == (2, "8090")
+    assert "--leader-election" in metacontroller["args"]
+    for one in (one for one in found.values() if one["kind"].endswith("Controller")):
+        labels = one["metadata"]["labels"].items()
+        assert any(f"--target-label-selector={k}={v}" in metacontroller["args"] for k, v in labels)
+
+
 def test_the_overlay_of_the_tests_differs_in_the_urls_alone() -> None:
     shipped = render(ROOT / "manifests")
     overlaid = render(ROOT / "tests/support/real/e2e/overlay")
     # The harness puts its port in place of this number, so nothing else may hold it.
     assert overlaid.count("18080") == 4
-    required = {identity(one) for one in ALL}
+    required = {identity(one) for one in (*ALL, *ADMISSION)}
     expected = [one for one in objects(shipped) if identity(one) in required]
     assert objects(overlaid.replace(LOOPBACK, SERVICE)) == expected
 
@@ -134,7 +162,7 @@ def overlays_of_the_docs() -> list[str]:
 
 
 def test_the_docs_show_overlays() -> None:
-    assert len(overlays_of_the_docs()) == 5
+    assert len(overlays_of_the_docs()) == 6
 
 
 @pytest.mark.parametrize("overlay", overlays_of_the_docs())
@@ -174,7 +202,7 @@ def test_the_overlay_of_the_docs_declines_a_permission_and_the_graceful_drain(
     (checkout / "ours").mkdir()
     (checkout / "ours" / "kustomization.yaml").write_text(overlay)
     kept = {identity(one) for one in objects(render(checkout / "ours"))}
-    assert kept == {identity(one) for one in (*ALL, *MOVE_FIRST, *MANAGE_BUDGETS)}
+    assert kept == {identity(one) for one in (*ALL, *ADMISSION, *MOVE_FIRST, *MANAGE_BUDGETS)}
 
 
 def test_the_alerts_and_an_image_go_together_with_the_rest(checkout: Path) -> None:

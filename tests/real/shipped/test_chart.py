@@ -18,6 +18,7 @@ from tests.support.hook_calls.mergepatch import merged
 from tests.support.real.shipped.rendered import by_name
 from tests.support.real.shipped.shell import VERSION, Failed, Shell, blocks
 from tests.support.repository.manifest_files import (
+    ADMISSION,
     DETACH_PODS,
     DRAIN,
     EVICTION,
@@ -34,6 +35,9 @@ from tests.support.repository.manifest_files import (
 
 CHART = "charts/noderotation"
 PEM = "-----BEGIN CERTIFICATE-----\n"
+TOKEN = "a1" * 32
+OWN = "../manifests/overlays/own-metacontroller"
+SHARED = {"metacontroller": {"install": False}}
 ON = {"enabled": True}
 ON_HOST = {**ON, "hostNetwork": True}
 CRDS = ("rotationpolicies", "rotationrecords", "nodeinventories")
@@ -62,11 +66,23 @@ STORED = [
 
 
 def render(shell: Shell, values: dict[str, Any], chart: str = CHART) -> dict[str, Any]:
-    return by_name(shell.run(f"helm template noderotation {chart} -f -", yaml.safe_dump(values)))
+    given = values | {"drain": {"token": TOKEN} | values.get("drain", {})}
+    return by_name(shell.run(f"helm template noderotation {chart} -f -", yaml.safe_dump(given)))
 
 
 def keys_of(objects: Iterable[Any]) -> set[str]:
     return {f"{one['kind']}/{one['metadata']['name']}" for one in objects}
+
+
+def drop_checksum(pod: Any) -> None:
+    del pod["metadata"]["annotations"]["checksum/drain"]
+    if not pod["metadata"]["annotations"]:
+        del pod["metadata"]["annotations"]
+
+
+def containers_of(found: dict[str, Any]) -> dict[str, Any]:
+    listed = found[f"Deployment/{HOOKS}"]["spec"]["template"]["spec"]["containers"]
+    return {each["name"]: each for each in listed}
 
 
 def notes(shell: Shell, values: dict[str, Any]) -> str:
@@ -78,9 +94,10 @@ def notes(shell: Shell, values: dict[str, Any]) -> str:
     ("overlay", "chart", "values"),
     [
         ({}, CHART, {}),
+        ({"components": []}, CHART, SHARED),
         ({"resources": ["../manifests", "../manifests/overlays/monitoring"]}, WITH_OPERATOR, {}),
         (
-            {"components": ["../manifests/overlays/drain-own-certificates"]},
+            {"components": [OWN, "../manifests/overlays/drain-own-certificates"]},
             CHART,
             {"drain": {"certificate": "own", "caBundle": PEM}},
         ),
@@ -91,20 +108,27 @@ def test_it_has_the_objects_of_the_manifests(
 ) -> None:
     shell.run(f"helm lint --strict {CHART} -f -", yaml.safe_dump(values))
     script = "mkdir -p same; cat >same/kustomization.yaml; kubectl kustomize same"
-    expected = by_name(shell.run(script, yaml.safe_dump({"resources": ["../manifests"]} | overlay)))
-    expected |= by_name(shell.run("kubectl kustomize manifests/overlays/metacontroller-rights"))
+    whole = {"resources": ["../manifests"], "components": [OWN]} | overlay
+    expected = by_name(shell.run(script, yaml.safe_dump(whole)))
     found = render(shell, values, chart)
-    # What those who use kustomize do by hand, or get from prerequisites/.
-    assert len(base64.b64decode(found.pop("Secret/noderotation-hook-token")["data"]["token"])) == 64
-    for kind in ("Namespace", "ServiceAccount", "StatefulSet"):
-        del found[f"{kind}/metacontroller"]
-    for plural in ("compositecontrollers", "controllerrevisions", "decoratorcontrollers"):
-        del found[f"CustomResourceDefinition/{plural}.metacontroller.k8s.io"]
+    # What those who use kustomize do by hand.
+    secret = found.pop("Secret/noderotation-eviction-token")
+    assert base64.b64decode(secret["data"]["token"]).decode() == TOKEN
+    expected[WEBHOOK]["webhooks"][0]["clientConfig"]["service"]["path"] += f"/{TOKEN}"
+    if values == SHARED:
+        assert (
+            len(base64.b64decode(found.pop("Secret/noderotation-hook-token")["data"]["token"]))
+            == 64
+        )
+    else:
+        for name, crd in by_name(shell.run(f"cd same; kubectl kustomize {OWN}/crds")).items():
+            crd["metadata"]["annotations"]["helm.sh/resource-policy"] = "keep"
+            expected[name] = crd
     for crd in (found[f"CustomResourceDefinition/{plural}.noderotation.io"] for plural in CRDS):
         assert crd["metadata"]["annotations"].pop("helm.sh/resource-policy") == "keep"
     for pod in pod_templates(found):
-        assert list(pod["metadata"].pop("annotations")) == ["checksum/drain"]
-    if values:
+        drop_checksum(pod)
+    if "drain" in values:
         (webhook,) = found[WEBHOOK]["webhooks"]
         assert base64.b64decode(webhook["clientConfig"].pop("caBundle")).decode() == PEM
     assert found == expected
@@ -115,7 +139,7 @@ def test_a_value_declines_only_its_permission(shell: Shell, part: str) -> None:
     assert render(shell, {}).keys() - render(shell, {part: OFF}).keys() == keys_of(
         PERMISSIONS[part]
     )
-    assert f"are off, because their values are false: {part}.enabled: " in notes(shell, {part: OFF})
+    assert f"are off, because of their values: {part}.enabled: " in notes(shell, {part: OFF})
 
 
 def test_values_decline_the_graceful_drain_and_its_parts(shell: Shell) -> None:
@@ -124,6 +148,7 @@ def test_values_decline_the_graceful_drain_and_its_parts(shell: Shell) -> None:
         (OVERLAYS / "metacontroller-rights/drain.yaml").read_text()
     )
     drain = keys_of((*DRAIN, *objects_of(MANIFESTS / "certificate"), *for_metacontroller))
+    drain.add("Secret/noderotation-eviction-token")
     assert whole - render(shell, {"drain": OFF}).keys() == drain
     level = {f"{kind}/{EVICTION}" for kind in ("FlowSchema", "PriorityLevelConfiguration")}
     assert whole - render(shell, {"drain": {"flowSchema": False}}).keys() == level
@@ -159,7 +184,7 @@ def test_argo_cd_must_be_told_who_runs_metacontroller(shell: Shell) -> None:
         render(shell, {}, chart)
     for install in (True, False):
         found = render(shell, {"metacontroller": {"install": install}}, chart)
-        assert ("StatefulSet/metacontroller" in found) is install
+        assert ("metacontroller" in containers_of(found)) is install
 
 
 @pytest.mark.parametrize("tag", ["", "1.10"])
@@ -203,13 +228,13 @@ def test_reused_defaults_keep_what_the_release_had(
         assert (keys_of(objects) <= found.keys()) is had_it
         assert (f"{part}.enabled: " not in printed) is had_it
     assert ("also set recommended=false" in printed) is reused["recommended"]
-    assert ("StatefulSet/metacontroller" in found) is reused["metacontroller"]["install"]
+    assert ("metacontroller" in containers_of(found)) is reused["metacontroller"]["install"]
 
 
 def test_metacontroller_keeps_its_empty_preference(shell: Shell) -> None:
     found = render(shell, {})
-    pod = found["StatefulSet/metacontroller"]["spec"]["template"]["spec"]
-    assert pod["affinity"] == metacontroller_affinity()
+    pod = found[f"Deployment/{HOOKS}"]["spec"]["template"]["spec"]
+    assert pod["affinity"]["nodeAffinity"] == metacontroller_affinity()["nodeAffinity"]
 
 
 @pytest.mark.parametrize(
@@ -229,12 +254,13 @@ def test_holds_and_notifications_render_what_the_guides_overlay_renders(shell: S
     script = "mkdir on-call; cat >on-call/kustomization.yaml; kubectl kustomize on-call"
     expected = by_name(shell.run(script, overlay))
     values = {
+        **SHARED,
         "prometheus": {"url": "http://prometheus-operated.monitoring.svc:9090"},
         "notifications": {**ON, "clusterName": "prod-eu"},
     }
     found = render(shell, values)
     for pod in pod_templates(found):
-        assert list(pod["metadata"].pop("annotations")) == ["checksum/drain"]
+        drop_checksum(pod)
     for name in (name for name in {*expected, *found} if name.startswith(("Net", "Deployment"))):
         assert found[name] == expected[name]
 
@@ -281,19 +307,57 @@ def test_a_generated_certificate_is_installed_like_ones_own(shell: Shell) -> Non
     assert found == render(shell, {**values, "drain": own})
 
 
-def test_without_secret_access_no_controller_object_refers_to_the_token(shell: Shell) -> None:
-    overlay = {
-        "resources": ["../manifests"],
-        "components": ["../manifests/overlays/without-secret-access"],
-    }
-    script = "mkdir -p bare; cat >bare/kustomization.yaml; kubectl kustomize bare"
-    expected = by_name(shell.run(script, yaml.safe_dump(overlay)))
-    found = render(shell, {"metacontroller": {"install": False, "readsSecrets": False}})
-    controllers = [name for name in found if "Controller/" in name]
-    assert len(controllers) == 3
-    for name in controllers:
+def test_by_default_no_secret_is_read_and_no_call_leaves_the_pod(shell: Shell) -> None:
+    for values in ({}, {"metacontroller": {"readsSecrets": False}}):
+        found = render(shell, values)
+        for unwanted in ("'secrets'", "noderotation-hook-token", "StatefulSet", ".svc:8080"):
+            assert unwanted not in str(
+                [each for name, each in found.items() if not name.startswith("Custom")]
+            )
+    with pytest.raises(
+        Failed, match="readsSecrets=false no longer works with a Metacontroller that"
+    ):
+        render(shell, {"metacontroller": {"install": False, "readsSecrets": False}})
+
+
+def test_the_webhook_gets_a_random_token_unless_every_sync_would_change_it(shell: Shell) -> None:
+    def path() -> str:
+        found = render(shell, {"drain": {"token": ""}})
+        token = base64.b64decode(
+            found["Secret/noderotation-eviction-token"]["data"]["token"]
+        ).decode()
+        assert re.fullmatch("[a-z0-9]{64}", token)
+        given = found[WEBHOOK]["webhooks"][0]["clientConfig"]["service"]["path"]
+        assert given == f"{names.ADMISSION_EVICTION}/{token}"
+        return str(given)
+
+    assert path() != path()
+    with pytest.raises(Failed, match=r"Set drain\.token to the output of"):
+        render(shell, {"drain": {"token": ""}, "token": {"create": False}})
+
+
+def test_the_admission_policies_can_tolerate_keys_warn_or_be_declined(shell: Shell) -> None:
+    (overlay,) = blocks("docs/guides/install-options.md", "yaml", "The admission policies")
+    script = "mkdir -p warn; cat >warn/kustomization.yaml; kubectl kustomize warn"
+    expected = by_name(
+        shell.run(script, overlay.replace("['example.com/']", '[\\"example.com/\\"]'))
+    )
+    values = {"admissionPolicies": {"action": "Warn", "toleratedPrefixes": ["example.com/"]}}
+    found = render(shell, values)
+    for name in keys_of(ADMISSION):
         assert found[name] == expected[name]
-        assert "secretRef" not in yaml.safe_dump(found[name])
+    declined = {"admissionPolicies": OFF}
+    assert found.keys() - render(shell, declined).keys() == keys_of(ADMISSION)
+    for weakened in (values, declined):
+        assert "admissionPolicies: Whoever controls" in notes(shell, weakened)
+
+
+def test_metacontrollers_placement_is_added_to_the_hook_servers(shell: Shell) -> None:
+    own = {"nodeSelector": {"role": "system"}, "imagePullSecrets": [{"name": "mirror"}]}
+    found = render(shell, {"metacontroller": own, "imagePullSecrets": [{"name": "mine"}]})
+    hooks, webhook = (pod["spec"] for pod in pod_templates(found))
+    assert hooks["nodeSelector"] == webhook["nodeSelector"] | own["nodeSelector"]
+    assert hooks["imagePullSecrets"] == [{"name": "mine"}, {"name": "mirror"}]
 
 
 def test_its_package_stands_alone(shell: Shell, tmp_path: Path) -> None:
@@ -313,6 +377,7 @@ def test_values_reach_both_servers(shell: Shell) -> None:
     found = render(
         shell,
         {
+            **SHARED,
             **placing,
             **own,
             "replicas": 3,
@@ -348,7 +413,11 @@ def test_values_reach_both_servers(shell: Shell) -> None:
             """_LABELS', 'value': '{"team":"a"}'""",
         ),
         (f"image.digest=sha256:{'0' * 64}", f"Deployment/{HOOKS}", f"'{HOOKS}@sha256:000"),
-        ("metacontroller.namespace=x", f"NetworkPolicy/{HOOKS}", "metadata.name': 'x'"),
+        (
+            "metacontroller.install=false,metacontroller.namespace=x",
+            f"NetworkPolicy/{HOOKS}",
+            "metadata.name': 'x'",
+        ),
         ("drain.rolloutTimeout=20m", "ConfigMap/noderotation-drain", "'rolloutTimeout': '20m'"),
         ("drain.protectLastReplica=false", "ConfigMap/noderotation-drain", "LastReplica': 'false'"),
         ("monitoring.labels.release=x", "ServiceMonitor/noderotation", "'release': 'x'"),
@@ -387,10 +456,6 @@ def without_generated_data(found: dict[str, Any]) -> dict[str, Any]:
     return found
 
 
-def metacontroller_pod(found: dict[str, Any]) -> Any:
-    return found["StatefulSet/metacontroller"]["spec"]["template"]
-
-
 def pod_templates(found: dict[str, Any]) -> list[Any]:
     return [found[f"Deployment/{name}"]["spec"]["template"] for name in (HOOKS, EVICTION)]
 
@@ -402,8 +467,8 @@ def test_common_labels_reach_every_object_and_pod_but_no_selector(
     labels = {"example.com/team": "platform", "cost-center": "4711", "audited": "true", "empty": ""}
     values = {**EVERYTHING, "drain": {**EVERYTHING["drain"], "certificate": certificate}}
     expected = without_generated_data(render(shell, values))
-    assert {"Secret/noderotation-hook-token", "RotationPolicy/api"} <= expected.keys()
-    for one in (*expected.values(), *pod_templates(expected), metacontroller_pod(expected)):
+    assert {"Secret/noderotation-eviction-token", "RotationPolicy/api"} <= expected.keys()
+    for one in (*expected.values(), *pod_templates(expected)):
         one["metadata"].setdefault("labels", {}).update(labels)
     assert without_generated_data(render(shell, {**values, "commonLabels": labels})) == expected
 
@@ -411,7 +476,7 @@ def test_common_labels_reach_every_object_and_pod_but_no_selector(
 def test_pod_labels_reach_only_the_pods(shell: Shell) -> None:
     labels = {"sidecar.istio.io/inject": "false"}
     expected = without_generated_data(render(shell, EVERYTHING))
-    for pod in (*pod_templates(expected), metacontroller_pod(expected)):
+    for pod in pod_templates(expected):
         pod["metadata"]["labels"].update(labels)
     assert without_generated_data(render(shell, {**EVERYTHING, "podLabels": labels})) == expected
 
@@ -571,7 +636,7 @@ def test_host_network_changes_nothing_without_the_graceful_drain(shell: Shell) -
 def test_the_history_and_the_maximum_node_age_can_be_set(shell: Shell) -> None:
     history = {"enabled": False, "maxAge": "90d", "maxRecords": 20000}
     found = render(shell, {"history": history, "monitoring": {**ON, "maxNodeAgeDays": 21}})
-    (container,) = found[f"Deployment/{HOOKS}"]["spec"]["template"]["spec"]["containers"]
+    container = containers_of(found)["hooks"]
     assert {one["name"]: one["value"] for one in container["env"] if "HISTORY" in one["name"]} == {
         "NODEROTATION_HISTORY": "false",
         "NODEROTATION_HISTORY_MAX_AGE": "90d",
@@ -582,7 +647,10 @@ def test_the_history_and_the_maximum_node_age_can_be_set(shell: Shell) -> None:
 
 def test_what_others_bring_is_left_out(shell: Shell) -> None:
     without = "--set crd.install=false,token.create=false,networkPolicy.enabled=false"
-    gone = render(shell, {}).keys() - render(shell, {}, f"{CHART} -n {SYSTEM} {without}").keys()
+    gone = (
+        render(shell, SHARED).keys()
+        - render(shell, SHARED, f"{CHART} -n {SYSTEM} {without}").keys()
+    )
     kinds = {name.split("/")[0] for name in gone}
     assert kinds == {"Namespace", "CustomResourceDefinition", "Secret", "NetworkPolicy"}
 
@@ -591,6 +659,8 @@ def test_what_others_bring_is_left_out(shell: Shell) -> None:
     ("values", "said"),
     [
         ({"replica": 3}, "replica"),
+        ({"drain": {"token": "TOKEN"}}, "token"),
+        ({"admissionPolicies": {"toleratedPrefixes": [""]}}, "toleratedPrefixes"),
         ({"monitoring": {"enabled": "yes"}}, "enabled"),
         ({"metacontroller": {"install": "no"}}, "install"),
         ({"image": {"repository": "example.com/ours:1"}}, "repository"),
@@ -627,24 +697,21 @@ def test_the_stored_value_recommended_changes_no_default(shell: Shell, stored: b
 def test_without_a_cluster_metacontroller_needs_no_hooks_and_its_crds_are_never_pruned(
     shell: Shell,
 ) -> None:
-    found = render(shell, {"metacontroller": {"namespace": "engine"}})
+    found = render(shell, {})
     assert "helm.sh/hook" not in str(found)
     crds = [each for name, each in found.items() if name.endswith(".metacontroller.k8s.io")]
     ours = found["CustomResourceDefinition/rotationpolicies.noderotation.io"]
     assert len(crds) == 3
     for crd in crds:
         assert crd["metadata"]["annotations"].items() >= ours["metadata"]["annotations"].items()
-    assert found["StatefulSet/metacontroller"]["metadata"]["namespace"] == "engine"
-    for kind in ("RoleBinding", "ClusterRoleBinding"):
-        assert found[f"{kind}/noderotation-metacontroller"]["subjects"][0]["namespace"] == "engine"
 
 
 def test_the_chart_and_the_kustomization_install_the_same_metacontroller(shell: Shell) -> None:
     found = render(shell, {})
-    (container,) = found["StatefulSet/metacontroller"]["spec"]["template"]["spec"]["containers"]
+    container = containers_of(found)["metacontroller"]
     text = shell.run("cat prerequisites/metacontroller/kustomization.yaml")
     assert f"?ref={container['image'].partition(':')[2]}\n" in text
-    assert container["args"] == re.findall(r"value: (--.*)", text)
+    assert container["args"][:2] == re.findall(r"value: (--.*)", text)
 
 
 def test_every_alert_links_to_the_users_copy_of_the_runbook(shell: Shell) -> None:

@@ -131,10 +131,10 @@ def test_the_production_guide(reader: Reader) -> None:
     reader.verify_that_drift_waits_for_the_night(old)
 
 
-def test_the_install_page_without_access_to_secrets(reader: Reader) -> None:
+def test_the_install_page(reader: Reader) -> None:
     old = reader.claims()
     _, install, policy, _ = (block.strip() for block in blocks(START, "sh", "Install"))
-    reader.user.run(f"{install} --set metacontroller.readsSecrets=false")
+    reader.user.run(install)
     reader.user.run(policy.replace("Europe/Berlin", zone_at(NOON)))
     for pool in reader.pools:
         reader.await_protection(pool)

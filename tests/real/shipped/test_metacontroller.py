@@ -9,7 +9,8 @@ import pytest
 from tests.support.checkout import PREVIOUS_RELEASE, ROOT
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.shapes import node
-from tests.support.real.shipped.following import AS_ENGINE, OPTIONS, await_kinds
+from tests.support.real.shipped.cluster import leftovers
+from tests.support.real.shipped.following import AS_HOOKS, OPTIONS, await_kinds
 from tests.support.real.shipped.image import NAME
 from tests.support.real.shipped.shell import Failed, Shell
 from tests.support.repository.manifest_files import HOOKS, SYSTEM
@@ -46,8 +47,16 @@ def identities(user: Shell, objects: str) -> list[tuple[str, int | None]]:
     return [(each["metadata"]["uid"], each["metadata"].get("generation")) for each in items]
 
 
+def runs_its_own(user: Shell) -> bool:
+    names = "jsonpath={.spec.template.spec.containers[*].name}"
+    return (
+        user.run(f"kubectl -n {SYSTEM} get deployment {HOOKS} -o '{names}'")
+        == "hooks metacontroller"
+    )
+
+
 def may(user: Shell, action: str) -> bool:
-    return user.run(f"kubectl auth can-i {action} {AS_ENGINE} || true") == "yes"
+    return user.run(f"kubectl auth can-i {action} {AS_HOOKS} || true") == "yes"
 
 
 def test_the_release_manages_the_controllers_and_never_changes_the_crds(user: Shell) -> None:
@@ -60,10 +69,11 @@ def test_the_release_manages_the_controllers_and_never_changes_the_crds(user: Sh
     assert may(user, "update nodepools")
     assert may(user, "update deployments")
     assert not may(user, "create pods -n default")
-    assert not may(user, "delete nodeclaims")
+    assert not may(user, "get secrets -A")
+    assert "secretRef" not in user.run("kubectl get decoratorcontrollers --output=yaml")
+    assert leftovers(user) == []
     crds = identities(user, CRDS)
-    workloads = identities(user, "statefulsets -A")
-    assert len(workloads) == 1
+    assert runs_its_own(user)
 
     user.run(f"{UPGRADE} --set drain.enabled=false")
     assert controllers(user) == ROTATION
@@ -72,24 +82,44 @@ def test_the_release_manages_the_controllers_and_never_changes_the_crds(user: Sh
     assert controllers(user) == {*ROTATION, "graceful-drain"}
     user.run(f"helm rollback {RELEASE} 2")
     assert controllers(user) == ROTATION
-    assert identities(user, "statefulsets -A") == workloads
-
-    user.run(f"{UPGRADE} --set metacontroller.readsSecrets=false")
-    assert not may(user, "list secrets -A")
-    assert "secretRef" not in user.run("kubectl get decoratorcontrollers --output=yaml")
+    assert runs_its_own(user)
 
     user.run(UNINSTALL)
     assert controllers(user) == set()
-    assert identities(user, "statefulsets -A") == []
+    assert user.run("kubectl get validatingadmissionpolicies --output=name") == ""
     user.run(INSTALL)
-    assert len(identities(user, "statefulsets -A")) == 1
+    assert runs_its_own(user)
 
     # The user changes to a Metacontroller of their own.
     user.run(f"{UPGRADE} --set metacontroller.install=false")
     assert controllers(user) == {*ROTATION, "graceful-drain"}
-    assert identities(user, "statefulsets -A") == []
+    assert not runs_its_own(user)
     assert identities(user, CRDS) == crds
+    assert not may(user, "update nodepools")
+    assert "secretRef" in user.run("kubectl get decoratorcontrollers --output=yaml")
     user.follow(OPTIONS, "Install Metacontroller")
+
+    # And back again.
+    user.run(
+        "kubectl -n metacontroller delete sts metacontroller;"
+        "kubectl delete -k manifests/overlays/metacontroller-rights"
+    )
+    user.run(f"{UPGRADE} --set metacontroller.install=true")
+    assert runs_its_own(user)
+
+
+@pytest.mark.parametrize("reads_secrets", ["true", "false"])
+def test_an_upgrade_leaves_nothing_of_the_statefulset(user: Shell, reads_secrets: str) -> None:
+    values = (
+        f"metacontroller.install=true,recommended=true,metacontroller.readsSecrets={reads_secrets}"
+    )
+    install_previous_release(user, f"{RELEASE} --set {values}")
+    assert len(leftovers(user)) > 2
+    for _ in range(2):
+        user.run(UPGRADE)
+        assert runs_its_own(user)
+        assert leftovers(user) == []
+        assert not may(user, "get secrets -A")
 
 
 def test_a_post_renderer_accepts_the_hooks(user: Shell) -> None:
@@ -126,7 +156,7 @@ def test_an_upgrade_keeps_a_metacontroller_that_the_chart_cannot_find(user: Shel
     install_previous_release(user, RELEASE)
     user.run(f"{UPGRADE}; {UPGRADE}")
     assert controllers(user) == {*ROTATION, "graceful-drain"}
-    assert identities(user, "statefulsets -A") == []
+    assert not runs_its_own(user)
 
 
 def test_a_chart_without_an_image_does_not_replace_the_installed_one(user: Shell) -> None:
@@ -158,7 +188,7 @@ def test_a_metacontroller_under_another_name_is_found_and_admitted(user: Shell) 
     user.run(f"kubectl apply -f '{ROOT}/tests/support/real/e2e/crds'")
     await_kinds(user)
     assert "already runs Metacontroller (Deployment tools/engine)" in user.run(INSTALL)
-    assert identities(user, "statefulsets -A") == []
+    assert not runs_its_own(user)
     assert "name: tools" in user.run(f"kubectl -n {SYSTEM} get networkpolicy {HOOKS} -o yaml")
 
 
@@ -170,5 +200,5 @@ def test_foreign_crds_without_a_workload_need_the_users_word(user: Shell) -> Non
         user.run(INSTALL)
     user.run(str(refusal.value).split("confirm that with: ")[1].splitlines()[0])
     user.run(f"{INSTALL}; {UPGRADE} --set drain.enabled=false")
-    assert len(identities(user, "statefulsets -A")) == 1
+    assert runs_its_own(user)
     assert identities(user, CRDS) == crds

@@ -16,10 +16,10 @@ from tests.support.real.e2e.programs import aws_provider_source, source
 from tests.support.real.e2e.world import World
 from tests.support.real.shipped.following import (
     AS_ENGINE,
+    AS_HOOKS,
     LONGEST,
     OPTIONS,
     PRODUCTION,
-    SECURITY,
     START,
     UPGRADE,
     await_kinds,
@@ -214,7 +214,7 @@ def sync_from_git(trial: Trial) -> None:
 def upgrade_and_roll_back(user: Shell) -> None:
     credentials = (
         f"kubectl -n {SYSTEM} get secret/noderotation-hook-token secret/noderotation-eviction-tls"
-        " validatingwebhookconfiguration/graceful-drain -o 'jsonpath={..data}{..caBundle}'"
+        " validatingwebhookconfiguration/graceful-drain -o 'jsonpath={..data}{..caBundle}{..path}'"
     )
     state = f"kubectl get {CRD} -o jsonpath={{.spec.names.shortNames}}; kubectl get rotpol -o name"
     first, before = user.run(credentials), user.run(state)
@@ -238,15 +238,17 @@ def test_metacontroller_is_no_administrator(trial: Trial) -> None:
 def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user = trial.user
     # The cluster has no cert-manager.
-    token, overlay, _ = blocks(OPTIONS, "sh", "With kustomize")
-    user.run(token + overlay)
+    user.follow(OPTIONS, "With a shared Metacontroller")
+    user.run(
+        blocks(OPTIONS, "sh", "With kustomize")[1] + "sed -i /own-metacontroller/d ours/*.yaml"
+    )
     user.follow(OPTIONS, "With certificates of your own")
     user.follow(PRODUCTION, "Does it work?")
     trial.configure()
     verify_graceful_drain(user)
     old = trial.begin()
     user.follow(UPGRADE, "Upgrade with kustomize")
-    take_secret_access_away(trial)
+    leave_the_separate_metacontroller(trial)
     user.run(
         f"kubectl patch {POLICY} --type=merge --patch '{json.dumps({'spec': {'suspend': True}})}'"
     )
@@ -272,22 +274,18 @@ def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     assert "noderotation" not in user.run("kubectl get crds,clusterroles,priorityclasses -o name")
 
 
-def take_secret_access_away(trial: Trial) -> None:
-    """Follow the security page. The rest of the test then shows that the hooks are still called."""
-    user, heading = trial.user, "Run Metacontroller without access to Secrets"
-    before = trial.kubelet.running[ENGINE][0]
-    (components,) = (yaml.safe_load(one)["components"] for one in blocks(SECURITY, "yaml", heading))
-    ours = yaml.safe_load(user.run("cat ours/kustomization.yaml"))
-    ours["components"] += components
-    user.run("cat >ours/kustomization.yaml; kubectl apply -k ours", yaml.safe_dump(ours))
-    user.follow(SECURITY, heading)
+def leave_the_separate_metacontroller(trial: Trial) -> None:
+    """Follow the upgrade guide. The rest of the test then shows that the hooks are still called."""
+    user, before = trial.user, trial.kubelet.running[ENGINE][0]
+    user.run("echo '  - ../manifests/overlays/own-metacontroller' >>ours/kustomization.yaml")
+    user.follow(UPGRADE, "Leaving a separate Metacontroller")
     wait_until(
         "a new Metacontroller",
         lambda: trial.kubelet.running.get(ENGINE, (before,))[0] != before,
         LONGEST,
     )
-    for verb in ("get", "list", "watch"):
-        assert user.run(f"kubectl auth can-i {verb} secrets -A {AS_ENGINE} || true") == "no"
+    for who in (AS_ENGINE, AS_HOOKS):
+        assert user.run(f"kubectl auth can-i list secrets -A {who} || true") == "no"
 
 
 def admit(user: Shell, block: str) -> None:

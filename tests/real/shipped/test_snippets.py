@@ -65,15 +65,20 @@ def test_the_remote_base_is_the_manifests(shell: Shell) -> None:
     (given,) = blocks("docs/guides/install-options.md", "yaml", "A remote base")
     given = re.sub(r"ref=\S+", f"ref=v{VERSION}", given)
     remote = shell.run("mkdir far; cat >far/kustomization.yaml; kubectl kustomize far", given)
-    local = shell.run("kubectl kustomize manifests")
-    assert remote == local.replace("image: noderotation-hooks", f"image: {NAME}")
+    local = re.sub(r"https://\S+//(\S+)\?ref=\S+", r"../\1", given)
+    assert remote == shell.run("cat >far/kustomization.yaml; kubectl kustomize far", local)
+    for expected in (f"image: {NAME}", "--leader-election", "path: /admission/eviction/TOKEN"):
+        assert expected in remote
 
 
 def test_argo_cd_s_application_renders_the_same_each_time(shell: Shell) -> None:
     source = yaml.safe_load(blocks("docs/guides/install-options.md", "yaml", "Argo CD")[0])["spec"][
         "source"
     ]
-    render = f"helm template {source['path']} -f -", yaml.safe_dump(source["helm"]["valuesObject"])
+    render = (
+        f"helm template {source['path']} -f -",
+        yaml.safe_dump(source["helm"]["valuesObject"]).replace("TOKEN", "a1" * 32),
+    )
     assert shell.run(*render) == shell.run(*render)
     assert_protects(shell.run(*render))
 
@@ -85,9 +90,15 @@ def test_flux_finds_its_path_and_image(shell: Shell) -> None:
     assert_protects(shell.run(f"kubectl kustomize {ours['spec']['path']}"))
     # The Kustomization with the token Secret owns the namespace.
     patched = {"resources": [f"../{ours['spec']['path']}"], "patches": ours["spec"]["patches"]}
+    patched["components"] = [
+        f"../{ours['spec']['path']}/{each}" for each in ours["spec"]["components"]
+    ]
     build = "mkdir flux; cat >flux/kustomization.yaml; kubectl kustomize flux"
     found = by_name(shell.run(build, yaml.safe_dump(patched)))
-    assert "Deployment/noderotation-hooks" in found
+    assert "--leader-election" in str(found["Deployment/noderotation-hooks"])
+    assert "/admission/eviction/TOKEN" in str(
+        found["ValidatingWebhookConfiguration/graceful-drain"]
+    )
     assert "Namespace/node-rotation-system" not in found
     assert policies["spec"]["dependsOn"] == [{"name": ours["metadata"]["name"]}]
 

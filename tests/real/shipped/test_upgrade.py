@@ -18,7 +18,9 @@ from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.shapes import node
 from tests.support.real.e2e.history import Recorder
 from tests.support.real.e2e.probes import probing
+from tests.support.real.e2e.programs import metacontroller
 from tests.support.real.e2e.world import World
+from tests.support.real.shipped.cluster import leftovers
 from tests.support.real.shipped.following import LONGEST, NIGHT, UPGRADE, zone_at
 from tests.support.real.shipped.image import NAME, build
 from tests.support.real.shipped.kubelet import Kubelet
@@ -83,9 +85,14 @@ def backdate_drift(world: World, to: datetime) -> None:
         world.api.patch("NodeClaim", name, {"status": {"conditions": conditions}}, "", "status")
 
 
+@pytest.mark.parametrize(
+    ("plane", "reads_secrets"), [(1, "true"), (2, "false")], indirect=["plane"], scope="module"
+)
 def test_the_move_finishes_and_no_pod_is_forced_in_the_first_night(
-    user: Shell, plane: ControlPlane, kubelet: Kubelet, previous: Path
+    user: Shell, plane: ControlPlane, kubelet: Kubelet, previous: Path, reads_secrets: str
 ) -> None:
+    if reads_secrets == "false" and metacontroller() is None:
+        pytest.skip("only the real Metacontroller sends the token through HTTP_PROXY")
     api = plane.api
     api.apply_objects(node("system", "system"))
     with probing(api, "moving"), probing(api, "held"):
@@ -95,6 +102,7 @@ def test_the_move_finishes_and_no_pod_is_forced_in_the_first_night(
     user.run(
         f"helm install noderotation {previous}/build/chart --namespace kube-system --wait"
         f" --set image.repository={NAME},recommended=true,metacontroller.install=true"
+        f",metacontroller.readsSecrets={reads_secrets}"
     )
     with Recorder(api, ("Pod",)) as history:
         apply_old_policy(user)
@@ -119,6 +127,7 @@ def test_the_move_finishes_and_no_pod_is_forced_in_the_first_night(
             LONGEST,
         )
         assert kubelet.running[HOOKS][0] != old_server
+        assert leftovers(user) == []
         assert list(anchors(moving.pool()).values()) == [old]
 
         with probing(api, "moving"), probing(api, "held"):

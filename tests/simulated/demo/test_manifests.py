@@ -10,9 +10,11 @@ import yaml
 from click.testing import CliRunner
 
 from hooks import names
+from hooks.names import ADMISSION_EVICTION
 from noderotation.commands.main import group
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.installation import SERVICE, installation
+from noderotation.simulator.hookserver import WEBHOOK_PATH
 from noderotation.simulator.verdict.windows import is_open
 from tests.support.checkout import ROOT
 
@@ -32,7 +34,9 @@ URL = "http://noderotation-hooks.node-rotation-system.svc:8080"
     ],
 )
 def test_what_is_installed_is_what_the_manifests_say(file: str) -> None:
-    applied = yaml.safe_load((MANIFESTS / file).read_text())
+    applied = yaml.safe_load(
+        (MANIFESTS / file).read_text().replace(ADMISSION_EVICTION, WEBHOOK_PATH)
+    )
     (installed,) = [
         one
         for one in installation(URL, "token")

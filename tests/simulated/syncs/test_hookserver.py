@@ -14,7 +14,7 @@ from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.httpapi import ApiServer
 from noderotation.simulator.cluster.store import kinds
 from noderotation.simulator.cluster.store.store import ObjectStore
-from noderotation.simulator.hookserver import EvictionServer, HookServer
+from noderotation.simulator.hookserver import WEBHOOK_PATH, EvictionServer, HookServer
 from noderotation.simulator.wsgiserver import WsgiServer
 from tests.support.objects.scene import idle
 from tests.support.real.e2e.processes import free_ports
@@ -116,7 +116,7 @@ def review(server: EvictionServer) -> requests.Response:
     }
     with requests.Session() as session:
         session.trust_env = False
-        return session.post(server.url + names.ADMISSION_EVICTION, json=body, timeout=30)
+        return session.post(server.url + WEBHOOK_PATH, json=body, timeout=30)
 
 
 def test_the_webhook_answers_as_over_tls_and_reads_what_is_there(

@@ -12,6 +12,7 @@ PROXY = f"{PODS}/hooks-1:8080/proxy/metrics"
 CONTROLLERS = "/apis/metacontroller.k8s.io/v1alpha1"
 DECORATOR = f"{CONTROLLERS}/decoratorcontrollers/node-rotation"
 CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+BINDINGS = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings"
 META_PODS = "/api/v1/namespaces/meta/pods"
 POLICIES = "/apis/noderotation.io/v1alpha1/rotationpolicies"
 

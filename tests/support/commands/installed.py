@@ -17,10 +17,10 @@ from noderotation.simulator.cluster.httpapi.targets import prefix_of
 from noderotation.simulator.cluster.store.kinds import SERVED
 from tests.support.api.standin import Reply, Seen, StandIn
 from tests.support.api.things import POOLS
-from tests.support.commands.doctor_paths import CRDS, POLICIES, PROXY, calls
+from tests.support.commands.doctor_paths import BINDINGS, CRDS, POLICIES, PROXY, calls
 from tests.support.forecast.dumps import Object
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.repository.manifest_files import ALL, EVICTION, HOOKS, SYSTEM, the
+from tests.support.repository.manifest_files import ADMISSION, ALL, EVICTION, HOOKS, SYSTEM, the
 
 _OPEN_SCHEMA = {"openAPIV3Schema": {"x-kubernetes-preserve-unknown-fields": True}}
 _ANY_CRD = {"spec": {"versions": [{"name": "v1alpha1", "served": True, "schema": _OPEN_SCHEMA}]}}
@@ -39,6 +39,11 @@ _UNSERVED: dict[str, Object] = {
         "FlowSchema", None, EVICTION
     ),
     f"/apis/networking.k8s.io/v1/namespaces/{SYSTEM}/networkpolicies": {"items": []},
+    **{
+        f"{BINDINGS}/{each['metadata']['name']}": each
+        for each in ADMISSION
+        if each["kind"].endswith("Binding")
+    },
     _OPERATOR: {
         "resources": [{"kind": k} for k in ("Prometheus", "PrometheusRule", "ServiceMonitor")]
     },

@@ -10,6 +10,7 @@ from hooks.drain.tracking import format_stamp
 from hooks.settings import Only, read_settings
 from tests.support.api.live import DEPLOYMENT, NODE, POD, Json, Live
 from tests.support.drain.webhook import NOW
+from tests.support.drain.webhook_files import FILES
 from tests.support.objects.singleton import cluster, deployment, evicted, replica_set, review
 
 
@@ -18,9 +19,9 @@ class Replicas:
 
     def __init__(self, *nodes: str, **settings: str) -> None:
         self.live, self.now = Live(cluster(replica_set(), deployment())), NOW
-        given = {"TLS_CERT_FILE": "crt", "TLS_KEY_FILE": "key", "PROTECT_LAST_REPLICA": "true"}
+        given = {"PROTECT_LAST_REPLICA": "true"}
         environment = {f"NODEROTATION_{key}": value for key, value in (given | settings).items()}
-        self.settings = read_settings(environment, Only.EVICTION)
+        self.settings = read_settings(FILES | environment, Only.EVICTION)
         self.deployment["spec"]["replicas"] = len(nodes)
         for name, node in zip("abcdefgh", nodes, strict=False):
             self.add(name, node)

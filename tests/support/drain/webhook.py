@@ -8,20 +8,18 @@ from pathlib import Path
 
 from flask import Flask
 
-from hooks import names
 from hooks.app.routes import ARRIVAL_TIME_KEY
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app
+from noderotation.simulator.hookserver import WEBHOOK_PATH
 from tests.support.api.kubeconfigs import kubeconfig
 from tests.support.api.live import Json
+from tests.support.drain.webhook_files import FILES
 
 NOW = datetime(2026, 11, 29, 20, 1, tzinfo=UTC)
-SETTINGS = read_settings(
-    {"NODEROTATION_TLS_CERT_FILE": "tls.crt", "NODEROTATION_TLS_KEY_FILE": "tls.key"},
-    Only.EVICTION,
-)
+SETTINGS = read_settings(FILES, Only.EVICTION)
 
 
 @dataclass
@@ -34,7 +32,7 @@ class Asked:
         """Send a body over TLS that arrived long enough ago to leave that many seconds."""
         environ = {"wsgi.url_scheme": "https", ARRIVAL_TIME_KEY: time.monotonic() - 3 + left}
         answer = self.app.test_client().post(
-            names.ADMISSION_EVICTION, data=raw, environ_overrides=environ, buffered=True
+            WEBHOOK_PATH, data=raw, environ_overrides=environ, buffered=True
         )
         return answer.status_code, answer.json or {}
 

@@ -1,6 +1,5 @@
 """The manifests as their files have them: before kustomize, so that no test of them needs kubectl."""
 
-import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
@@ -11,6 +10,7 @@ from tests.support.checkout import ROOT
 
 MANIFESTS = ROOT / "manifests"
 OVERLAYS = MANIFESTS / "overlays"
+OWN_METACONTROLLER = OVERLAYS / "own-metacontroller"
 SYSTEM = "node-rotation-system"
 HOOKS = "noderotation-hooks"
 EVICTION = "noderotation-eviction"
@@ -44,6 +44,7 @@ ROTATION_PARTS = (ROOT / "crds", MANIFESTS / "hooks", MANIFESTS / "metacontrolle
 ALL = [thing for part in ROTATION_PARTS for thing in objects_of(part)]
 """All objects that a user cannot decline."""
 DRAIN = list(objects_of(MANIFESTS / "drain"))
+ADMISSION = list(objects_of(MANIFESTS / "admission"))
 MOVE_FIRST = _permission("move-first")
 MANAGE_BUDGETS = _permission("manage-budgets")
 DETACH_PODS = _permission("detach-pods")
@@ -62,12 +63,14 @@ def pod(name: str = HOOKS) -> dict[str, Any]:
     return dict(deployment(name)["template"]["spec"])
 
 
+def own_metacontroller_patch() -> dict[str, Any]:
+    """Return what the overlay and the chart merge into the spec of the hook server's Pods."""
+    patch = yaml.safe_load((OWN_METACONTROLLER / "deployment.yaml").read_text())
+    return dict(patch["spec"]["template"]["spec"])
+
+
 def metacontroller_affinity() -> dict[str, Any]:
-    """Return the affinity of the chart's Metacontroller, which is plain YAML and so needs no Helm."""
-    template = (ROOT / "charts/noderotation/templates/metacontroller.yaml").read_text()
-    block = re.search(r"^( +)affinity:\n(?:\1 .*\n)+", template, re.MULTILINE)
-    assert block is not None
-    return dict(yaml.safe_load(block.group())["affinity"])
+    return dict(own_metacontroller_patch()["affinity"])
 
 
 def container(name: str = HOOKS) -> dict[str, Any]:

@@ -43,7 +43,7 @@ class Hook:
         return b'{"attachments":[]}'
 
 
-REVIEW = names.ADMISSION_EVICTION
+REVIEW = f"{names.ADMISSION_EVICTION}/s3cret"
 TLS: Mapping[str, object] = MappingProxyType({"wsgi.url_scheme": "https"})
 
 

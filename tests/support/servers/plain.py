@@ -60,7 +60,9 @@ class Server:
 
 
 @contextmanager
-def serving(folder: Path, *stretch: str, host: str = "127.0.0.1") -> Iterator[Server]:
+def serving(
+    folder: Path, *stretch: str, host: str = "127.0.0.1", **settings: str
+) -> Iterator[Server]:
     (folder / "token").write_text("s3cret")
     (port,) = free_ports(1)
     log = folder / "log"
@@ -75,6 +77,7 @@ def serving(folder: Path, *stretch: str, host: str = "127.0.0.1") -> Iterator[Se
                 "NODEROTATION_BIND": f"{host}:{port}",
                 "NODEROTATION_THREADS": str(THREADS),
                 "NODEROTATION_BODY_LIMIT": str(LIMIT),
+                **{f"NODEROTATION_{name}": text for name, text in settings.items()},
             },
             stdout=written,
             stderr=subprocess.STDOUT,

@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 import trustme
 
+from tests.support.drain.webhook_files import TOKEN_FILE
 from tests.support.real.e2e.processes import free_ports
 from tests.support.servers.peers import answer_of, is_refused
 from tests.support.servers.times import PLACES, SOON, stretched, wait_until
@@ -92,6 +93,7 @@ def serving(
     environ = {
         **stretched(*stretch),
         "PYTHONPATH": os.pathsep.join(map(str, PLACES)),
+        **TOKEN_FILE,
         "NODEROTATION_TLS_CERT_FILE": str(volume.path("tls.crt")),
         "NODEROTATION_TLS_KEY_FILE": str(volume.path("tls.key")),
         "NODEROTATION_CLIENT_CA_FILE": str(volume.path("ca.crt")) if client_ca else "",

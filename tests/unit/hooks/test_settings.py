@@ -17,6 +17,7 @@ from hooks.settings import (
 TOKEN = {"NODEROTATION_TOKEN_FILE": "/run/token"}
 DEFAULTS = Settings(
     token_file=Path("/run/token"),
+    local_port=None,
     namespace="node-rotation-system",
     bind=(":8080",),
     threads=8,
@@ -45,7 +46,6 @@ DEFAULTS = Settings(
 TLS = {"NODEROTATION_TLS_CERT_FILE": "/tls/tls.crt", "NODEROTATION_TLS_KEY_FILE": "/tls/tls.key"}
 EVICTION = replace(
     DEFAULTS,
-    token_file=None,
     bind=(":8443", ":8080"),
     body_limit=3 * 1024 * 1024,
     tls_cert_file=Path("/tls/tls.crt"),
@@ -160,20 +160,33 @@ def test_all_problems_are_reported_at_once() -> None:
     with pytest.raises(SettingsError) as caught:
         read_settings({"NODEROTATION_THREADS": "none", "NODEROTATION_SUSPEND": "maybe"})
     assert caught.value.problems == (
-        f"NODEROTATION_TOKEN_FILE is required but not set. {OPTIONS[0].meaning}",
+        (
+            "NODEROTATION_TOKEN_FILE is required but not set. Name the file with Metacontroller's bearer"
+            " token, or set NODEROTATION_LOCAL_PORT if Metacontroller runs in the same Pod."
+        ),
         "NODEROTATION_THREADS must be a whole number from 1 to 256, not 'none'",
         "NODEROTATION_SUSPEND must be true or false, not 'maybe'",
     )
     assert str(caught.value) == "; ".join(caught.value.problems)
 
 
-def test_the_eviction_server_needs_a_certificate_and_no_token() -> None:
-    assert read_settings(TLS, Only.EVICTION) == EVICTION
+def test_the_eviction_server_needs_a_certificate_and_a_token() -> None:
+    assert read_settings(TOKEN | TLS, Only.EVICTION) == EVICTION
     with pytest.raises(SettingsError) as caught:
         read_settings(TOKEN, Only.EVICTION)
     meanings = {option.variable: option.meaning for option in OPTIONS}
     assert caught.value.problems == tuple(
         f"{name} is required but not set. {meanings[name]}" for name in TLS
+    )
+    with pytest.raises(SettingsError, match="NODEROTATION_TOKEN_FILE is required"):
+        read_settings(TLS | {"NODEROTATION_LOCAL_PORT": "8090"}, Only.EVICTION)
+
+
+def test_a_local_port_replaces_the_hook_token() -> None:
+    settings = read_settings({"NODEROTATION_LOCAL_PORT": "8090"})
+    assert (settings.token_file, settings.local_address) == (None, ("127.0.0.1", 8090))
+    assert problems(LOCAL_PORT=":8090") == (
+        "NODEROTATION_LOCAL_PORT must be a whole number from 1 to 65535, not ':8090'",
     )
 
 
@@ -188,7 +201,7 @@ def test_the_eviction_server_needs_a_certificate_and_no_token() -> None:
     ],
 )
 def test_a_setting_of_the_eviction_server_is_read(name: str, text: str, expected: Settings) -> None:
-    assert read_settings(TLS | {f"NODEROTATION_{name}": text}, Only.EVICTION) == expected
+    assert read_settings(TOKEN | TLS | {f"NODEROTATION_{name}": text}, Only.EVICTION) == expected
 
 
 @pytest.mark.parametrize(
@@ -209,7 +222,7 @@ def test_a_setting_of_the_eviction_server_is_read(name: str, text: str, expected
 )
 def test_the_eviction_server_listens_on_two_ports(text: str, wanted: str) -> None:
     with pytest.raises(SettingsError) as caught:
-        read_settings(TLS | {"NODEROTATION_BIND": text}, Only.EVICTION)
+        read_settings(TOKEN | TLS | {"NODEROTATION_BIND": text}, Only.EVICTION)
     assert caught.value.problems == (f"NODEROTATION_BIND {wanted}, not {text!r}",)
 
 

@@ -11,7 +11,9 @@ from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app, build_hook_app
+from noderotation.simulator.hookserver import WEBHOOK_PATH
 from tests.support.api.kubeconfigs import kubeconfig
+from tests.support.drain.webhook_files import FILES
 from tests.support.hook_calls.fixtures import DEPLOYMENT, EVICTION, ROTATIONPOLICY, load
 from tests.support.objects.world import Json
 
@@ -70,18 +72,17 @@ def test_a_tracked_deployment_is_answered_by_the_injected_clock(
 
 
 def eviction_server(tmp_path: Path, url: str, now: datetime) -> Flask:
-    variables = {"NODEROTATION_TLS_CERT_FILE": "tls.crt", "NODEROTATION_TLS_KEY_FILE": "tls.key"}
-    settings = read_settings(variables, Only.EVICTION)
+    settings = read_settings(FILES, Only.EVICTION)
     connection = connect(find_access(kubeconfig(tmp_path, url, {})))
     app = build_eviction_app(settings, connection, lambda: now, lambda: 1796025600.0)
     assert isinstance(app, Flask)
     return app
 
 
-def test_an_eviction_is_answered_over_tls_without_a_token(tmp_path: Path, nobody: str) -> None:
+def test_an_eviction_is_answered_only_over_tls(tmp_path: Path, nobody: str) -> None:
     fixture = load(EVICTION, "dry-run-of-the-request")
     client = eviction_server(tmp_path, nobody, datetime.fromisoformat(fixture.now)).test_client()
-    path = names.ADMISSION_EVICTION
+    path = WEBHOOK_PATH
     answer = client.post(path, json=fixture.request, environ_overrides=TLS)
     assert (answer.status_code, answer.json) == (200, fixture.expected["answer"])
     assert client.post(path, json=fixture.request).status_code == 404

@@ -257,7 +257,7 @@ def test_every_custom_resource_definition_is_brought_along() -> None:
 def test_no_kustomization_sets_a_namespace_for_all() -> None:
     # It would move the Events role out of `default`, where alone the API server takes these Events.
     folders = [path.parent for path in MANIFESTS.rglob("kustomization.yaml")]
-    assert len(folders) == 13
+    assert len(folders) == 15
     assert not [folder for folder in folders if "namespace" in kustomization(folder)]
 
 
@@ -277,15 +277,19 @@ def test_the_docs_name_the_secret_as_the_controller_does() -> None:
     assert set(created) == {("noderotation-hook-token", SYSTEM, "token")}
 
 
-def test_metacontroller_may_read_all_secrets_and_namespaces_of_the_cluster() -> None:
+def test_only_a_shared_metacontroller_may_read_secrets() -> None:
     """It reads the token by watching all Secrets; a Role in our namespace makes it wait for ever.
 
     Source: Metacontroller's pkg/server/server.go and pkg/controller/common/customize/manager.go,
     controller-runtime's pkg/cache/internal/informers.go.
     """
-    granted = rights(objects_of(MANIFESTS / "overlays" / "metacontroller-rights"))
-    for resource in ("secrets", "namespaces"):
-        assert "watch" in granted["cluster", "noderotation-metacontroller", "", resource]
+    granted = rights(
+        (*objects_of(MANIFESTS), *objects_of(MANIFESTS / "overlays" / "own-metacontroller"))
+    )
+    assert "watch" in granted["cluster", "noderotation-metacontroller", "", "namespaces"]
+    assert {key[:2]: verbs for key, verbs in granted.items() if key[3] == "secrets"} == {
+        ("cluster", "noderotation-metacontroller-shared"): ["get", "list", "watch"]
+    }
 
 
 def test_flux_and_argo_cd_keep_the_crds_and_their_objects() -> None:

@@ -9,6 +9,7 @@ import yaml
 from hooks import names
 from tests.support.checkout import ROOT
 from tests.support.repository.manifest_files import (
+    ADMISSION,
     ALL,
     DETACH_PODS,
     DRAIN,
@@ -220,7 +221,15 @@ def test_the_network_lets_the_api_server_in_from_anywhere_on_the_webhook_s_port_
 
 
 def test_the_manifests_bring_the_drain_its_certificate_and_the_three_permissions() -> None:
-    parts = (*ALL, *DRAIN, *objects_of(CERTIFICATE), *MOVE_FIRST, *MANAGE_BUDGETS, *DETACH_PODS)
+    parts = (
+        *ALL,
+        *ADMISSION,
+        *DRAIN,
+        *objects_of(CERTIFICATE),
+        *MOVE_FIRST,
+        *MANAGE_BUDGETS,
+        *DETACH_PODS,
+    )
     assert sorted(map(str, map(identity, objects_of(MANIFESTS)))) == sorted(
         map(str, map(identity, parts))
     )
@@ -243,7 +252,7 @@ def test_the_certificate_is_for_the_name_that_the_api_server_calls() -> None:
     called = webhook()["clientConfig"]["service"]
     assert given["dnsNames"] == [f"{called['name']}.{called['namespace']}.svc"]
     (volume,) = [
-        one for one in deployment(EVICTION)["template"]["spec"]["volumes"] if "secret" in one
+        one for one in deployment(EVICTION)["template"]["spec"]["volumes"] if one["name"] == "tls"
     ]
     assert given["secretName"] == volume["secret"]["secretName"] == TLS
     assert "server auth" in given["usages"]

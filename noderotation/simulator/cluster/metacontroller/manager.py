@@ -6,11 +6,9 @@ can't be started gets a CreateError Event and is tried again.
 """
 
 import logging
-import os
 import threading
 import time
 from datetime import UTC, datetime
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from noderotation.simulator.cluster.errors import ClusterError
@@ -24,7 +22,6 @@ from noderotation.simulator.cluster.metacontroller.controllerspec import read_co
 from noderotation.simulator.cluster.metacontroller.hooks import connect
 from noderotation.simulator.cluster.metacontroller.kinds import CONTROLLERS, engine
 from noderotation.simulator.cluster.metacontroller.syncloop import ControllerContext
-from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport
 from noderotation.simulator.cluster.objects import Obj, name_of
 
 if TYPE_CHECKING:
@@ -59,8 +56,7 @@ class RunningController:
         self._started = False
         self._reflectors: list[Reflector] = []
         spec = read_controller(obj)
-        dial = partial(HttpTransport, proxy=os.environ.get("HTTP_PROXY", ""))
-        hooks, self._transports = connect(spec, api, dial=dial)
+        hooks, self._transports = connect(spec, api)
         context = ControllerContext(api, discovery, recorder, self._open_informer, time.monotonic)
         self._engine = engine(spec, hooks, context)
 

@@ -105,14 +105,8 @@ class HttpTransport:
         timeout: float,
         authorization: str,
         headers: Mapping[str, str] = MappingProxyType(_HEADERS),
-        proxy: str = "",
     ) -> None:
-        """Call ``url`` within ``timeout`` seconds, with this Authorization header unless empty.
-
-        ``proxy`` is the value of HTTP_PROXY. As in Go, it does not apply to a loopback address.
-        """
-        local = urllib3.util.parse_url(url).host in {"localhost", "127.0.0.1", "[::1]"}
-        self._proxy = "" if local else proxy
+        """Call ``url`` within ``timeout`` seconds, with this Authorization header unless empty."""
         self._url = url
         self._timeout = timeout
         self._headers = {**headers, **({"Authorization": authorization} if authorization else {})}
@@ -168,20 +162,9 @@ class HttpTransport:
     def _connections(self) -> urllib3.PoolManager:
         own: urllib3.PoolManager | None = getattr(self._local, "connections", None)
         if own is None:
-            own = self._local.connections = self._connect()
+            own = urllib3.PoolManager(headers=self._headers, timeout=self._timeout, retries=False)
+            self._local.connections = own
         return own
-
-    def _connect(self) -> urllib3.PoolManager:
-        if not self._proxy:
-            return urllib3.PoolManager(headers=self._headers, timeout=self._timeout, retries=False)
-        credentials = urllib3.util.parse_url(self._proxy).auth
-        return urllib3.ProxyManager(
-            self._proxy,
-            headers=self._headers,
-            proxy_headers=urllib3.make_headers(proxy_basic_auth=credentials),
-            timeout=self._timeout,
-            retries=False,
-        )
 
 
 def _give_up(response: urllib3.BaseHTTPResponse, expired: threading.Event) -> None:

@@ -11,6 +11,7 @@ from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
+from hooks.cluster.errors import OWN_POLICY
 from tests.support.scenarios.stage import Object
 
 HOOKS = "noderotation-hooks"
@@ -112,6 +113,17 @@ def asked(log: Path, account: str = HOOKS) -> list[Asked]:
             call = Call(entry["verb"], resource, about.get("name", ""), status)
             found.append(Asked(call, about.get("apiGroup", ""), about.get("namespace", "")))
     return found
+
+
+def refused_by_own_policies(log: Path) -> list[str]:
+    """Return the message of each write that noderotation has sent, and its own admission policies refused."""
+    entries = map(json.loads, log.read_text().split("\n")[:-1])
+    messages = (
+        entry.get("responseStatus", {}).get("message", "")
+        for entry in entries
+        if "impersonatedUser" not in entry
+    )
+    return [message for message in messages if OWN_POLICY in message]
 
 
 def calls(log: Path) -> list[Call]:

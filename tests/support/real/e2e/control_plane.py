@@ -157,6 +157,8 @@ class ControlPlane:
                 f"--service-cluster-ip-range={self._services}",
                 "--authorization-mode=RBAC",
                 "--allow-privileged",
+                # OpenShift and hardened clusters enable this plugin, which checks changes of owners.
+                "--enable-admission-plugins=OwnerReferencesPermissionEnforcement",
                 f"--audit-policy-file={known.audit_policy()}",
                 f"--audit-log-path={self.audit_log}",
                 f"--admission-control-config-file={self.certificates.admission_configuration()}",

@@ -10,6 +10,7 @@ from pathlib import Path
 
 ADMIN, CONTROLLER = "admin", "controller"
 """The two users: the tests themselves, and what stands in for Metacontroller."""
+CONTROLLER_USER = "system:serviceaccount:metacontroller:metacontroller"
 AUDITED_NAMESPACE = "node-rotation-system"
 
 
@@ -41,7 +42,7 @@ class Credentials:
         """What ``--token-auth-file`` wants. Metacontroller has only the rights that it is granted."""
         lines = (
             f"{self._tokens[ADMIN]},{ADMIN},{ADMIN},system:masters\n",
-            f"{self._tokens[CONTROLLER]},system:serviceaccount:metacontroller:metacontroller,{CONTROLLER}\n",
+            f"{self._tokens[CONTROLLER]},{CONTROLLER_USER},{CONTROLLER}\n",
         )
         return self._write("users.csv", "".join(lines))
 
@@ -65,13 +66,21 @@ class Credentials:
         return self._write(f"{name}.kubeconfig", json.dumps(content))
 
     def audit_policy(self) -> Path:
-        """Record each call of our own service accounts (not its body), and nothing else."""
+        """Record each call of our own service accounts (not its body), and Metacontroller's writes."""
         ours = f"system:serviceaccounts:{AUDITED_NAMESPACE}"
         content = {
             "apiVersion": "audit.k8s.io/v1",
             "kind": "Policy",
             "omitStages": ["RequestReceived"],
-            "rules": [{"level": "Metadata", "userGroups": [ours]}, {"level": "None"}],
+            "rules": [
+                {"level": "Metadata", "userGroups": [ours]},
+                {
+                    "level": "Metadata",
+                    "users": [CONTROLLER_USER],
+                    "verbs": ["create", "update", "patch", "delete"],
+                },
+                {"level": "None"},
+            ],
         }
         return self._write("audit-policy.json", json.dumps(content))
 

@@ -20,7 +20,7 @@ import yaml
 from tests.support.checkout import ROOT
 from tests.support.real.e2e.api import Object
 from tests.support.real.e2e.control_plane import ControlPlane
-from tests.support.real.e2e.credentials import CONTROLLER
+from tests.support.real.e2e.credentials import CONTROLLER, CONTROLLER_USER
 from tests.support.real.e2e.front import EVERYBODY, Front
 from tests.support.real.e2e.processes import Child, answers, free_ports
 from tests.support.real.e2e.programs import metacontroller
@@ -99,6 +99,10 @@ class Installation:
             if one["kind"] == "Deployment":
                 # The server runs here instead. Its Pods would only land on the pools' own nodes.
                 one["spec"]["replicas"] = 0
+            if one["kind"] == "ValidatingAdmissionPolicy":
+                # Metacontroller has an account of its own here, and is confined as in the hook server's Pod.
+                (ours,) = one["spec"]["matchConditions"]
+                ours["expression"] += f" || request.userInfo.username == '{CONTROLLER_USER}'"
         return objects + self._added
 
     def govern(self, pool: str) -> None:

@@ -13,6 +13,11 @@ SAFETY = tuple(check for check in ALWAYS if check not in RACES)
 """The invariants that apply to an unfinished history, except those that count spare nodes."""
 
 
+def violations(changes: Sequence[Change]) -> list[object]:
+    """Return each violation of a safety invariant in a history."""
+    return [each for pool in pools(changes) for each in complaints(changes, pool, SAFETY)]
+
+
 @contextmanager
 def checked_on_timeout(history: Callable[[], Sequence[Change]]) -> Iterator[None]:
     """Turn a time-out into a failed assertion if the history so far violates a safety invariant.
@@ -22,8 +27,6 @@ def checked_on_timeout(history: Callable[[], Sequence[Change]]) -> Iterator[None
     try:
         yield
     except TIMEOUTS as timeout:
-        changes = tuple(history())
-        violations = [each for pool in pools(changes) for each in complaints(changes, pool, SAFETY)]
-        if violations:
-            raise AssertionError(f"timed out after a safety violation: {violations}") from timeout
+        if found := violations(tuple(history())):
+            raise AssertionError(f"timed out after a safety violation: {found}") from timeout
         raise

@@ -6,6 +6,7 @@ from tests.support.hook_calls.mergepatch import merged
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.shapes import node
 from tests.support.real.e2e.world import World
+from tests.support.real.shipped.shell import Shell
 from tests.support.scenarios import manifests
 
 POOL = "api"
@@ -24,3 +25,17 @@ def furnish(plane: ControlPlane, nodes: int, name: str = POOL, **template: objec
     plane.api.apply_objects(node("system", "system"), manifests.node_class(name), *workloads)
     plane.api.kubectl("create", "--filename=-", given=json.dumps(pool))
     return world
+
+
+def leftovers(user: Shell) -> list[str]:
+    """Return the objects that only a Metacontroller outside the hook server's Pods needs."""
+    kinds = "statefulsets,secrets,serviceaccounts,clusterrolebindings,rolebindings,clusterroles"
+    items = json.loads(
+        user.run(f"kubectl get {kinds} -A -l app.kubernetes.io/part-of=noderotation -o json")
+    )["items"]
+    marks = ('"namespace": "metacontroller"', '"noderotation-hook-token"', '"secrets"')
+    return [
+        f"{e['kind']}/{e['metadata']['name']}"
+        for e in items
+        if any(mark in json.dumps(e) for mark in marks)
+    ]

@@ -18,6 +18,7 @@ START, OPTIONS = "docs/install.md", "docs/guides/install-options.md"
 SECURITY, UPGRADE = "docs/reference/security.md", "docs/guides/upgrade.md"
 PRODUCTION = "docs/guides/production.md"
 AS_ENGINE = "--as system:serviceaccount:metacontroller:metacontroller"
+AS_HOOKS = "--as system:serviceaccount:node-rotation-system:noderotation-hooks"
 LONGEST = 180.0
 
 

@@ -40,7 +40,7 @@ WITH_HOSTS = 'mount --bind "$1" /etc/hosts; shift; exec "$@"'
 
 
 class Kubelet:
-    """``running`` has, by service account, the UID of the Pod that is run, and its process."""
+    """``running`` has the Pod's UID and the process of each server's account, and of ``ENGINE``."""
 
     def __init__(self, plane: ControlPlane, image: Image, kubectl: Path) -> None:
         self.running: dict[str, tuple[str, Child]] = {}
@@ -79,9 +79,10 @@ class Kubelet:
             fieldSelector="status.phase=Running",
         )
         newest = {
-            pod["spec"]["serviceAccountName"]: pod
+            ENGINE if container["name"] == ENGINE else pod["spec"]["serviceAccountName"]: pod
             for pod in sorted(pods, key=lambda pod: pod["metadata"]["creationTimestamp"])
             if "deletionTimestamp" not in pod["metadata"]
+            for container in pod["spec"]["containers"]
         }
         for account, (uid, child) in list(self.running.items()):
             wanted = account in newest and newest[account]["metadata"]["uid"] == uid
@@ -96,7 +97,11 @@ class Kubelet:
                 self.running[account] = pod["metadata"]["uid"], child
 
     def _engine(self, pod: Object) -> Child:
-        plane, token = self._plane, self._token(ENGINE, ENGINE)
+        plane, token = (
+            self._plane,
+            self._token(pod["metadata"]["namespace"], pod["spec"]["serviceAccountName"]),
+        )
+        container = pod["spec"]["containers"][-1]
         hosts, token_file = plane.logs / "hosts", plane.logs / "engine.token"
         hosts.write_text(f"{self.hooks} {HOOKS}.{SYSTEM}.svc\n")
         token_file.write_text(token)
@@ -104,6 +109,7 @@ class Kubelet:
             metrics, probes = free_ports(2)
             command = [
                 str(real),
+                *container.get("args", ()),
                 f"--kubeconfig={plane.credentials.kubeconfig_of(ENGINE, token)}",
                 "--discovery-interval=2s",
                 f"--metrics-address=127.0.0.1:{metrics}",
@@ -117,7 +123,7 @@ class Kubelet:
                 "--controller=rotation-policy",
                 "--controller=graceful-drain",
             ]
-        variables = self._engine_variables(pod["spec"]["containers"][0])
+        variables = self._engine_variables(container)
         command = ["env", *(f"{name}={value}" for name, value in variables.items()), *command]
         return Child(ENGINE, _unshared(WITH_HOSTS, str(hosts), *command), plane.logs)
 
@@ -136,7 +142,7 @@ class Kubelet:
 
     def _server(self, pod: Object) -> Child:
         spec = pod["spec"]
-        account, (container,) = spec["serviceAccountName"], spec["containers"]
+        account, container = spec["serviceAccountName"], spec["containers"][0]
         if not container["image"].startswith(f"{NAME}:"):
             raise Failed(f"no image {container['image']}")
         image = self.other_images.get(container["image"].rpartition(":")[2], self._image)

@@ -11,6 +11,8 @@ def by_name(text: str) -> dict[str, Any]:
     assert len(named) == len(found)
     for one in found:
         if one["kind"] == "Deployment":
-            (container,) = one["spec"]["template"]["spec"]["containers"]
-            container["env"].sort(key=lambda variable: variable["name"])
+            pod = one["spec"]["template"]["spec"]
+            container = pod["containers"][0]
+            for listed in (container["env"], container["volumeMounts"], pod["volumes"]):
+                listed.sort(key=lambda entry: entry["name"])
     return named

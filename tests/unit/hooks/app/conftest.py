@@ -8,7 +8,7 @@ from hooks import names
 from hooks.app.routes import create_app
 from hooks.settings import read_settings
 from hooks.telemetry.metrics import Metrics
-from tests.support.servers.application import LIMIT, REVIEW, Hook, World
+from tests.support.servers.application import LIMIT, Hook, World
 
 
 @pytest.fixture
@@ -16,7 +16,11 @@ def world(tmp_path: Path) -> World:
     token = tmp_path / "token"
     token.write_text("s3cret\n")
     settings = read_settings(
-        {"NODEROTATION_TOKEN_FILE": str(token), "NODEROTATION_BODY_LIMIT": str(LIMIT)}
+        {
+            "NODEROTATION_TOKEN_FILE": str(token),
+            "NODEROTATION_BODY_LIMIT": str(LIMIT),
+            "NODEROTATION_LOCAL_PORT": "8090",
+        }
     )
     hook, metrics = Hook(), Metrics()
     handlers = {names.SYNC_NODEPOOL: hook, names.CUSTOMIZE_NODEPOOL: hook}
@@ -25,7 +29,7 @@ def world(tmp_path: Path) -> World:
         handlers,
         lambda: made.reason,
         metrics,
-        reviews={REVIEW: hook},
+        reviews={names.ADMISSION_EVICTION: hook},
         clock=lambda: made.now,
     )
     made = World(hook, app.test_client(), token, metrics)

@@ -1,7 +1,6 @@
 """What a request must be: from somebody who may ask, JSON, and whole."""
 
 import io
-from base64 import b64encode
 from pathlib import Path
 from typing import Any, override
 
@@ -9,6 +8,7 @@ import pytest
 
 from hooks import names
 from hooks.app.checks import HookToken
+from hooks.app.routes import LISTENER_KEY
 from tests.support.servers.application import LIMIT, NOW, World, error, headers
 
 
@@ -51,23 +51,19 @@ def test_scheme_and_white_space_do_not_matter(world: World, presented: str) -> N
 
 
 @pytest.mark.parametrize(
-    ("presented", "status"),
+    ("environ", "status"),
     [
-        (f"Basic {b64encode(b'metacontroller:s3cret').decode()}", 200),
-        (f"Basic {b64encode(b'metacontroller:wrong').decode()}", 401),
-        (f"Basic {b64encode(b's3cret:').decode()}", 401),
-        (f"Basic {b64encode(b's3cret').decode()}", 401),
-        (f"Digest {b64encode(b'metacontroller:s3cret').decode()}", 401),
-        ("Basic s3cret", 401),
-        ("Basic é", 401),
-        ("Basic", 401),
+        ({LISTENER_KEY: ("127.0.0.1", 8090)}, 200),
+        # The proxy of a service mesh connects from loopback to the other listener.
+        ({LISTENER_KEY: ("127.0.0.1", 8080), "REMOTE_ADDR": "127.0.0.1"}, 401),
+        ({LISTENER_KEY: ("10.0.0.7", 8080), "HTTP_HOST": "127.0.0.1:8090"}, 401),
+        ({}, 401),
     ],
 )
-def test_the_token_is_accepted_as_a_proxy_password(
-    world: World, presented: str, status: int
+def test_only_the_loopback_listener_needs_no_token(
+    world: World, environ: dict[str, object], status: int
 ) -> None:
-    sent = headers(Authorization=None) | {"Proxy-Authorization": presented}
-    assert world.post(headers=sent)[0] == status
+    assert world.post(headers=headers(Authorization=None), environ=environ)[0] == status
 
 
 def test_a_new_token_counts_at_once(world: World) -> None:

@@ -1,21 +1,38 @@
-"""Reviews: over TLS, without a token, and what can wait until the answer is out."""
+"""Reviews: over TLS, with the token in the path, and what can wait until the answer is out."""
 
 from collections.abc import Callable
 
 import pytest
+from structlog.testing import capture_logs
 
+from hooks import names
 from hooks.app.routes import ARRIVAL_TIME_KEY, BACKGROUND_RUNNER_KEY
 from hooks.protocol.errors import ShapeError
 from tests.support.servers.application import HEADERS, LIMIT, NOW, REVIEW, TLS, World, error
 
 
-def test_a_review_needs_no_token_but_tls(world: World) -> None:
+def test_a_review_needs_tls_but_no_header(world: World) -> None:
     assert world.post(b'{"a":1}', {}, REVIEW, TLS) == (200, {"attachments": []})
     assert world.hook.calls == [(b'{"a":1}', NOW + 3)]
     status, body = world.post(b'{"a":1}', HEADERS, REVIEW)
     assert (status, body["error"]["code"], len(world.hook.calls)) == (404, "NotFound", 1)
     # A hook that needs a token needs it over TLS, too.
     assert world.post(headers={}, environ=TLS)[0] == 401
+
+
+@pytest.mark.parametrize("end", ["", "/", "/wrong", "/s3cre", "/s3cret/", "/s3cret2", "/é"])
+def test_a_review_without_the_token_in_its_path_changes_nothing(world: World, end: str) -> None:
+    status, _ = world.post(b'{"a":1}', HEADERS, names.ADMISSION_EVICTION + end, TLS)
+    assert status in {401, 404}
+    assert world.hook.calls == []
+
+
+def test_the_token_in_the_path_reaches_no_log_and_no_metric(world: World) -> None:
+    world.hook.error = ShapeError("request.uid", "is missing")
+    with capture_logs() as lines:
+        assert world.post(path=REVIEW, environ=TLS)[0] == 400
+    assert [line["path"] for line in lines] == [names.ADMISSION_EVICTION]
+    assert "s3cret" not in world.client.get("/metrics").text
 
 
 @pytest.mark.parametrize("kind", ["application/json", "text/plain", "", None])

@@ -141,7 +141,11 @@ def test_a_file_that_cannot_be_read_is_told(tmp_path: Path, name: str, variable:
 
 
 def test_the_files_are_those_of_the_settings() -> None:
-    tls = {"NODEROTATION_TLS_CERT_FILE": "c", "NODEROTATION_TLS_KEY_FILE": "k"}
+    tls = {
+        "NODEROTATION_TOKEN_FILE": "t",
+        "NODEROTATION_TLS_CERT_FILE": "c",
+        "NODEROTATION_TLS_KEY_FILE": "k",
+    }
     plain = read_settings({"NODEROTATION_TOKEN_FILE": "t"})
     assert certificate_files(plain) is None
     without = read_settings(tls, Only.EVICTION)

@@ -1,7 +1,5 @@
 """When a request is whole, as far as the event loop can tell, and what a thread reads of it."""
 
-from base64 import b64encode
-
 import pytest
 from gunicorn.http.errors import LimitRequestLine
 
@@ -166,14 +164,3 @@ def test_a_defect_tells_nothing() -> None:
         b'{"error": {"code": "Internal", "field": "",'
         b' "message": "An internal error occurred. See the server log for details."}}'
     )
-
-
-@pytest.mark.parametrize(
-    ("password", "progress"), [(b"s3cret", Progress.PARTIAL), (b"x", Progress.READY)]
-)
-def test_the_body_is_awaited_if_the_proxy_password_is_the_token(
-    password: bytes, progress: Progress
-) -> None:
-    incoming = IncomingRequest(0, 100, lambda token: token == b"s3cret")
-    header = b"Proxy-Authorization: Basic " + b64encode(b"metacontroller:" + password)
-    assert incoming.add(POST + header + b"\r\nContent-Length: 3\r\n\r\n") is progress

@@ -9,10 +9,17 @@ import pytest
 import yaml
 
 from tests.support.api.standin import Reply, Seen, StandIn, status_of
-from tests.support.commands.doctor_paths import DEPLOYMENT, POLICIES
+from tests.support.commands.doctor_paths import BINDINGS, DEPLOYMENT, POLICIES
 from tests.support.commands.running import Run
 from tests.support.hook_calls.mergepatch import merged
-from tests.support.repository.manifest_files import EVICTION, HOOKS, OVERLAYS, SYSTEM, the
+from tests.support.repository.manifest_files import (
+    ADMISSION,
+    EVICTION,
+    HOOKS,
+    OVERLAYS,
+    SYSTEM,
+    the,
+)
 
 pytestmark = pytest.mark.long
 
@@ -62,6 +69,11 @@ def cluster(server: StandIn) -> Cluster:
             WEBHOOK: the("Deployment", SYSTEM, EVICTION),
             SETTINGS: the("ConfigMap", SYSTEM, "noderotation-drain"),
             FLOWSCHEMA: the("FlowSchema", None, EVICTION),
+            **{
+                f"{BINDINGS}/{e['metadata']['name']}": e
+                for e in ADMISSION
+                if e["kind"].endswith("Binding")
+            },
             POLICIES: {"items": [policy()]},
             OPERATOR: {"resources": [{"kind": kind} for kind in kinds]},
             RULES: {"items": [monitoring("prometheusrule")]},
@@ -202,3 +214,13 @@ def test_one_prometheus_that_pages_is_enough(run: Run, cluster: Cluster) -> None
     cluster[NETWORK]["items"].clear()
     (found,) = results(run, "alerts")
     assert (found["status"], "other/main" in found["message"]) == ("passed", True)
+
+
+def test_admission_policies_that_are_missing_or_only_warn_are_named(
+    run: Run, cluster: Cluster
+) -> None:
+    del cluster[f"{BINDINGS}/noderotation-pod-creations"]
+    cluster[f"{BINDINGS}/noderotation-updates"]["spec"]["validationActions"] = ["Warn"]
+    (found,) = results(run, "protections-off")
+    assert found["message"].endswith(": noderotation-pod-creations, noderotation-updates.")
+    assert "manifests/admission" in found["fix"]

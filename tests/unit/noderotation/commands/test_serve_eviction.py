@@ -21,9 +21,11 @@ from click.testing import CliRunner, Result
 
 import hooks
 from noderotation.commands.main import group
+from noderotation.simulator.hookserver import WEBHOOK_PATH
 from tests.support.api.kubeconfigs import kubeconfig
 from tests.support.api.standin import StandIn, status_of
 from tests.support.checkout import FIXTURES
+from tests.support.drain.webhook_files import TOKEN_FILE
 from tests.support.real.e2e.processes import free_ports
 from tests.support.servers.times import wait_until
 from tests.support.servers.tls_files import HOST, client, issued
@@ -45,6 +47,7 @@ def environ(server: StandIn, tmp_path: Path) -> dict[str, str]:
     (tmp_path / "tls.key").write_bytes(PAIR.key)
     return {
         "KUBECONFIG": kubeconfig(tmp_path, server.url, {"token": "mine"}),
+        **TOKEN_FILE,
         "NODEROTATION_TLS_CERT_FILE": str(tmp_path / "tls.crt"),
         "NODEROTATION_TLS_KEY_FILE": str(tmp_path / "tls.key"),
     }
@@ -56,7 +59,7 @@ def serve(environ: dict[str, str], *flags: str) -> Result:
 
 
 def test_it_wants_a_certificate_and_a_key() -> None:
-    result = serve({})
+    result = serve(TOKEN_FILE)
     told = result.stderr.splitlines()[-2:]
     assert (result.exit_code, [line.partition(". ")[0] for line in told]) == (
         2,
@@ -125,7 +128,7 @@ class Running:
         peer = http.client.HTTPSConnection(HOST, self.secure, timeout=20, context=client(AUTHORITY))
         with closing(peer):
             peer.request(
-                "POST", "/admission/eviction?timeout=5s", body, {"Content-Type": "application/json"}
+                "POST", f"{WEBHOOK_PATH}?timeout=5s", body, {"Content-Type": "application/json"}
             )
             answer = peer.getresponse()
             return answer.status, json.loads(answer.read())
@@ -178,7 +181,7 @@ def test_the_webhook_answers_over_tls_and_the_rest_in_plain(
         )
         assert server.writes() == []
         plain = requests.post(
-            f"http://{HOST}:{served.plain}/admission/eviction",
+            f"http://{HOST}:{served.plain}{WEBHOOK_PATH}",
             data=body,
             headers={"Content-Type": "application/json", "X-Forwarded-Proto": "https"},
             timeout=20,

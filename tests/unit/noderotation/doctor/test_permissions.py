@@ -47,10 +47,12 @@ def granted(objects: list[Any], account: str) -> set[Permission]:
         (required.HOOK_SERVER_FOR_DETACH, DETACH_PODS, HOOKS),
         (required.HOOK_SERVER_FOR_DRAIN, DRAIN, HOOKS),
         (required.EVICTION_SERVER, DRAIN, EVICTION),
+        (required.METACONTROLLER, metacontroller_roles("rotation.yaml"), "metacontroller"),
+        (required.SHARED_METACONTROLLER, metacontroller_roles("shared.yaml"), "metacontroller"),
         (
-            required.METACONTROLLER + required.METACONTROLLER_FOR_TOKEN,
-            metacontroller_roles("rotation.yaml"),
-            "metacontroller",
+            required.OWN_METACONTROLLER,
+            metacontroller_roles("../own-metacontroller/lease.yaml"),
+            HOOKS,
         ),
         (required.METACONTROLLER_FOR_DRAIN, metacontroller_roles("drain.yaml"), "metacontroller"),
     ],
@@ -68,4 +70,5 @@ def test_every_optional_permission_is_in_the_list() -> None:
         *required.HOOK_SERVER_FOR_DETACH,
         *required.EVICTION_SERVER,
         *required.METACONTROLLER,
+        *required.SHARED_METACONTROLLER,
     } >= required.OPTIONAL

@@ -14,7 +14,9 @@ from typing import Final
 import yaml
 
 from hooks import names
+from noderotation.simulator.hookserver import WEBHOOK_PATH
 from tests.support.checkout import ROOT
+from tests.support.drain.webhook_files import TOKEN_FILE
 from tests.support.real.e2e.api import Object
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.balancer import balancing
@@ -36,7 +38,7 @@ class GracefulDrain:
         self._installation = installation
         self._opt_out = opt_out
         self.port, self.plain_port = free_ports(2)
-        self.url = f"https://127.0.0.1:{self.port}{names.ADMISSION_EVICTION}"
+        self.url = f"https://127.0.0.1:{self.port}{WEBHOOK_PATH}"
 
     def manifests(self) -> list[Object]:
         """The overlay as it is shipped, pointed to the servers of these tests."""
@@ -109,6 +111,7 @@ class GracefulDrain:
             "KUBECONFIG": str(kubeconfig),
             "NODEROTATION_NAMESPACE": NAMESPACE,
             "NODEROTATION_BIND": f"127.0.0.1:{self.port},127.0.0.1:{self.plain_port}",
+            **TOKEN_FILE,
             "NODEROTATION_TLS_CERT_FILE": str(files.server_certificate),
             "NODEROTATION_TLS_KEY_FILE": str(files.server_key),
             **({"NODEROTATION_CLIENT_CA_FILE": str(files.ca)} if ask_for_a_certificate else {}),

@@ -6,6 +6,7 @@ kind: Kustomization
 resources:
   - ../../../../../crds
   - ../../../../../manifests/hooks
+  - ../../../../../manifests/admission
   - ../../../../../manifests/metacontroller
 components:
   - ../../../../../manifests/images
