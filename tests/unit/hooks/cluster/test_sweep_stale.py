@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 
+from hooks import names
 from hooks.cluster.bulk import Change, Failure
 from hooks.cluster.connection import Connection
 from hooks.cluster.sweep import SweepResult, sweep_stale
