@@ -8,7 +8,8 @@ from typing import Annotated, Final
 
 from pydantic import AfterValidator
 
-_USER: Final = re.compile(r'(?<=://)[^\s"/?#]*@')
+_USER: Final = re.compile(r'(?<=://)(?:[^\s"/?#]*|[\w.%-]*:(?!\d+[/?#])[^\s"]{,200})@')
+"""The second form is a password in which a slash or a question mark has not been escaped."""
 _URL_AND_QUERY: Final = re.compile(r'(://[^\s"?#]*)(?:[?#][^\s"]*(?<![:,;\\]))?')
 """The punctuation after a query stays, because it belongs to the message."""
 

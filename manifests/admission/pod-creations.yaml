@@ -31,19 +31,25 @@ spec:
       reason: Forbidden
     - expression: >-
         object.spec.?serviceAccountName.orValue('default') == 'default' && !object.spec.?automountServiceAccountToken.orValue(true)
-      message: noderotation may give a Pod no ServiceAccount and no token
+      message: noderotation may give a Pod no ServiceAccount
       reason: Forbidden
+    # A service mesh adds a projected token. The ServiceAccount `default` has no permissions.
     - expression: >-
-        object.spec.?volumes.orValue([]).all(v, dyn(v).all(k, k in ['name', 'image', 'emptyDir', 'downwardAPI', 'configMap'])) &&
+        object.spec.?volumes.orValue([]).all(v, dyn(v).all(k, k in ['name', 'image', 'emptyDir', 'downwardAPI', 'configMap', 'projected']) &&
+        v.?projected.?sources.orValue([]).all(s, !has(s.secret))) &&
         variables.containers.all(c, c.?envFrom.orValue([]).all(e, !has(e.secretRef)) &&
         c.?env.orValue([]).all(e, !e.?valueFrom.?secretKeyRef.hasValue()))
       message: noderotation may give a Pod no Secret and no storage
       reason: Forbidden
     - expression: >-
         !object.spec.?hostNetwork.orValue(false) && !object.spec.?hostPID.orValue(false) && !object.spec.?hostIPC.orValue(false) &&
-        variables.containers.all(c, !c.?securityContext.?allowPrivilegeEscalation.orValue(true)) &&
-        variables.contexts.all(s, !s.?privileged.orValue(false) && size(s.?capabilities.?add.orValue([])) == 0 &&
-        !s.?windowsOptions.?hostProcess.orValue(false))
+        object.spec.?securityContext.?runAsNonRoot.orValue(false) &&
+        variables.containers.all(c, !c.?securityContext.?allowPrivilegeEscalation.orValue(true) &&
+        c.?ports.orValue([]).all(p, p.?hostPort.orValue(0) == 0)) &&
+        variables.contexts.all(s, s.?runAsNonRoot.orValue(true) && !s.?privileged.orValue(false) &&
+        size(s.?capabilities.?add.orValue([])) + size(s.?sysctls.orValue([])) == 0 &&
+        s.?seccompProfile.?type.orValue('') != 'Unconfined' && s.?appArmorProfile.?type.orValue('') != 'Unconfined' &&
+        !s.?seLinuxOptions.?type.hasValue() && !s.?windowsOptions.?hostProcess.orValue(false))
       message: noderotation may give a Pod no privilege on its node
       reason: Forbidden
 ---

@@ -132,6 +132,7 @@ spec:
       expression: variables.labels.filter(k, variables.kind == 'Pod' && k.matches('^(' + variables.allowed.labels + ')$'))
     - name: swaps
       expression: >-
+        request.userInfo.username.endsWith(':noderotation-hooks') &&
         size(variables.hashLabels) == 2 && 'pod-template-hash' in variables.hashLabels &&
         variables.newLabels[?variables.hashLabels[0]] == variables.oldLabels[?variables.hashLabels[1]] &&
         !(variables.hashLabels[0] in variables.oldLabels) && !(variables.hashLabels[1] in variables.newLabels)
@@ -161,7 +162,7 @@ spec:
       message: noderotation may not change finalizers
       reason: Forbidden
     - expression: size(variables.hashLabels) == 0 || variables.swaps
-      message: noderotation may only rename pod-template-hash, and must keep its value
+      message: only the hook server may rename pod-template-hash, and it must keep the value
       reason: Forbidden
     - expression: >-
         size(variables.owners) <= (variables.swaps ? 1 : 0) &&

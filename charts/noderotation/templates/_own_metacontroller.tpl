@@ -20,6 +20,11 @@ which is the hook server's Deployment and already has the chart's other values.
 
   {{- $_ = merge $pod.affinity $patch.affinity }}
   {{- with $values.nodeSelector }}
+    {{- $own := omit . "kubernetes.io/os" }}
+    {{- $shared := omit ($pod.nodeSelector | default dict) "kubernetes.io/os" }}
+    {{- if and $own $shared (not (deepEqual $own $shared)) }}
+      {{- fail "nodeSelector and metacontroller.nodeSelector choose different nodes, but Metacontroller runs in the hook server's Pods. Remove one of them, or make them equal." }}
+    {{- end }}
     {{- $_ = set $pod "nodeSelector" (merge dict ($pod.nodeSelector | default dict) .) }}
   {{- end }}
   {{- range $field := list "tolerations" "imagePullSecrets" }}

@@ -4,7 +4,9 @@
 {{- if and $drain.enabled (eq $drain.certificate "own") (not (contains "BEGIN CERTIFICATE" $drain.caBundle)) }}
   {{- fail "drain.certificate is set to 'own', but drain.caBundle contains no PEM certificate. Pass your CA certificate with --set-file drain.caBundle=ca.crt" }}
 {{- end }}
-{{- if and $drain.enabled (not $drain.token) (not .Values.token.create) (not (include "noderotation.isConnected" .)) }}
+{{- /* Argo CD passes the cluster's APIs, unlike a plain `helm template`. */}}
+{{- $rendersOften := or (not .Values.token.create) (.Capabilities.APIVersions.Has "karpenter.sh/v1") }}
+{{- if and $drain.enabled (not $drain.token) $rendersOften (not (include "noderotation.isConnected" .)) }}
   {{- fail "Without access to the cluster, the chart would give the eviction webhook a new token in every rendering. Set drain.token to the output of: openssl rand -hex 32" }}
 {{- end }}
 {{- if and (not (dig "readsSecrets" true .Values.metacontroller)) (not (include "noderotation.metacontroller" . | fromYaml).own) }}

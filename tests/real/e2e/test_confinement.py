@@ -137,11 +137,10 @@ def test_a_pod_with_either_label_of_a_detach_can_be_given_back(
     pod = thing("v1", "Pod", "detached", manifests.NAMESPACE, spec=targets["pod"]["spec"])
     pod["metadata"]["labels"] = {label: "1"}
     pod["metadata"]["name"] += f"-{len(label)}"
+    restore = meta(labels={label: None, HASH: "1"})
     with present(plane, pod):
-        assert (
-            patch(plane.api, {"pod": pod}, HOOKS, "pod", meta(labels={label: None, HASH: "1"}))
-            == ""
-        )
+        assert patch(plane.api, {"pod": pod}, HOOKS, "pod", restore) == ""
+        assert OWN_POLICY in patch(plane.api, {"pod": pod}, EVICTION, "pod", restore)
 
 
 def test_the_budgets_need_the_permission_that_a_user_can_decline(
@@ -166,7 +165,11 @@ def test_the_budgets_need_the_permission_that_a_user_can_decline(
 def placeholder(container: Object, **spec: object) -> Object:
     context = {"allowPrivilegeEscalation": False}
     pause = {"name": "pause", "image": "pause", "securityContext": context} | container
-    usual = {"priorityClassName": names.PRIORITY_CLASS, "automountServiceAccountToken": False}
+    usual = {
+        "priorityClassName": names.PRIORITY_CLASS,
+        "automountServiceAccountToken": False,
+        "securityContext": {"runAsNonRoot": True},
+    }
     pod = thing(
         "v1",
         "Pod",
@@ -183,12 +186,19 @@ def test_only_a_harmless_pod_can_be_created(
 ) -> None:
     assert installation is not None
     adding = {"allowPrivilegeEscalation": False, "capabilities": {"add": ["NET_ADMIN"]}}
+    token = {"serviceAccountToken": {"audience": "istio-ca", "path": "token"}}
+    of_a_mesh = {"name": "istio-token", "projected": {"sources": [token]}}
     forbidden = (
         placeholder({}, volumes=[SECRET]),
         placeholder({}, volumes=[{"name": "root", "hostPath": {"path": "/"}}]),
         placeholder({}, serviceAccountName=HOOKS),
         placeholder({}, automountServiceAccountToken=True),
         placeholder({}, hostPID=True),
+        placeholder({}, securityContext={}),
+        placeholder({"ports": [{"containerPort": 80, "hostPort": 80}]}),
+        placeholder(
+            {}, volumes=[{"name": "a", "projected": {"sources": [{"secret": {"name": "tenants"}}]}}]
+        ),
         placeholder({}, priorityClassName="noderotation-server"),
         placeholder({"envFrom": [{"secretRef": {"name": "tenants"}}]}),
         placeholder({"securityContext": {"privileged": True}}),
@@ -202,7 +212,7 @@ def test_only_a_harmless_pod_can_be_created(
     try:
         harmless, *answers = (
             refusal(plane.api, HOOKS, "create", "--filename=-", given=json.dumps(pod))
-            for pod in (placeholder({}), *forbidden)
+            for pod in (placeholder({}, volumes=[of_a_mesh]), *forbidden)
         )
     finally:
         plane.api.kubectl(*level, "pod-security.kubernetes.io/enforce=restricted")

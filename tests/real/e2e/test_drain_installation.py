@@ -185,6 +185,8 @@ def remove(shell: Shell) -> None:
     without, annotations = commands("Removing the graceful drain")
     shell.quietly(without)
     shell.quietly(annotations)
+    # Later tests install the graceful drain again, for the same Metacontroller.
+    shell.quietly("kubectl apply -f manifests/overlays/metacontroller-rights/drain.yaml")
 
 
 def webhook(plane: ControlPlane) -> dict[str, Any]:

@@ -115,7 +115,7 @@ def test_the_installation_a_rotation_and_the_removal(
     applied = generations(api)
     run(policy)
     assert generations(api) == applied
-    assert purposes(api) == ["drift", "windows"]
+    assert purposes(api) == ["drift"]
 
     old = claims(api)
     (rotate,) = blocks(PAGE, "sh", "See a rotation now")

@@ -334,6 +334,8 @@ def test_the_webhook_gets_a_random_token_unless_every_sync_would_change_it(shell
     assert path() != path()
     with pytest.raises(Failed, match=r"Set drain\.token to the output of"):
         render(shell, {"drain": {"token": ""}, "token": {"create": False}})
+    with pytest.raises(Failed, match=r"Set drain\.token to the output of"):
+        render(shell, {"drain": {"token": ""}}, f"{CHART} --api-versions karpenter.sh/v1")
 
 
 def test_the_admission_policies_can_tolerate_keys_warn_or_be_declined(shell: Shell) -> None:
@@ -659,6 +661,10 @@ def test_what_others_bring_is_left_out(shell: Shell) -> None:
     ("values", "said"),
     [
         ({"replica": 3}, "replica"),
+        (
+            {"nodeSelector": {"a": "1"}, "metacontroller": {"nodeSelector": {"b": "2"}}},
+            "different nodes",
+        ),
         ({"drain": {"token": "TOKEN"}}, "token"),
         ({"admissionPolicies": {"toleratedPrefixes": [""]}}, "toleratedPrefixes"),
         ({"monitoring": {"enabled": "yes"}}, "enabled"),

@@ -326,6 +326,8 @@ def test_nodes_that_die_soon_after_the_canary_cost_one_node(after: timedelta) ->
     run = play(minimal(*arrivals, until=TUESDAY + 2 * HOUR, drift=NO_SOAK), exact=True)
     assert sum(drain.rotated for drain in run.drains) == 1
     assert run.is_halted(run.cluster.end)
+    # The node's Pods would also halt the NodePool, but only as witnesses, half an hour later.
+    assert halted_at(run)[0] < DAY + HOUR + after + 15 * MINUTE
 
 
 # --- Consolidation. ---

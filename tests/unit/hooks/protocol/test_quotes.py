@@ -24,6 +24,10 @@ from hooks.protocol.quotes import without_credentials
             "request to https://example.com/a?sig=S: 403 Forbidden",
             "request to https://example.com/a: 403 Forbidden",
         ),
+        (
+            "postgres://me:p?a/ss@db/a and https://db:443/a@1",
+            "postgres://db/a and https://db:443/a@1",
+        ),
         ("s3://me:p@ss@bucket/a#S, then http://[::1]:80?S", "s3://bucket/a, then http://[::1]:80"),
         ("https://a.example.com/?next=https://me:S@b.example.com/?S", "https://a.example.com/"),
         (
