@@ -27,7 +27,7 @@ spec:
       expression: request.kind.kind
     # What noderotation may change in each kind. The drain's prefix also has users' settings, so its keys are listed.
     - name: allowed
-      expression: >-
+      expression: |-
         {
           'Node': {
             'labels': '(lane-[0-9]+[.])?noderotation[.]io/.*|node[.]kubernetes[.]io/exclude-from-external-load-balancers',

@@ -51,18 +51,21 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: probes}
             timeoutSeconds: 5
-          # These two probes ask the hook server, so that a leader without one gives way to the other Pod. They
-          # wait longer than the kubelet needs to restart a hook server that hangs.
+          # These two probes ask the hook server, so that a leader without one gives way to the other Pod. The
+          # liveness probe waits longer than the kubelet needs to restart a hook server that hangs. The restarted
+          # Metacontroller can win the Lease again, and then keeps it until the startup probe fails.
           startupProbe:
             httpGet: {path: /healthz, port: 8080}
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 30
+            failureThreshold: 15
+            terminationGracePeriodSeconds: 1
           livenessProbe:
             httpGet: {path: /healthz, port: 8080}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 9
+            terminationGracePeriodSeconds: 1
           # The leader's memory grows with the Pods in the cluster, so it has no limit.
           resources:
             requests: {cpu: 100m, memory: 512Mi}

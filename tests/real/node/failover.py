@@ -95,6 +95,8 @@ def hang_after_every_restart(api: Api, pod: str) -> None:
         return leader(api) != pod
 
     wait_until("the other Pod leads", has_given_way, 2 * PATIENCE)
+    statuses = api.get("Pod", pod, SYSTEM)["status"]["containerStatuses"]
+    print("\nrestarts:", {each["name"]: each["restartCount"] for each in statuses})
     delete_the_pod(api, pod)
 
 
@@ -142,13 +144,15 @@ def test_a_move_finishes_after_a_fault_of_the_leader(
 
 def test_two_leaders_break_no_promise(pool: Pool, registry: Registry, history: Recorder) -> None:
     """Without the election, both Pods lead for the whole move."""
-    api, since = pool.api, len(history.changes)
+    api = pool.api
     path = "/spec/template/spec/containers/1/args/-"
     patch = json.dumps([{"op": "add", "path": path, "value": "--leader-election=false"}])
     api.kubectl(
         "patch", f"deployment/{HOOKS}", f"--namespace={SYSTEM}", "--type=json", f"--patch={patch}"
     )
     await_both_servers(api)
+    history.catch_up()
+    since = len(history.changes)
     begin_a_move(pool, registry)
     finish_without_an_outage(pool, history, since)
     assert min(map(syncs_of, servers(api))) > 5

@@ -11,7 +11,7 @@ import pytest
 
 from hooks import names
 from hooks.cluster.apply import Applier
-from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
+from hooks.cluster.errors import OWN_POLICY, ClusterError, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.reader import ApiReader
 from hooks.protocol.core import parse_pod
@@ -240,6 +240,13 @@ def test_the_dry_run_says_why_a_pod_cannot_be_deleted(
 ) -> None:
     live.fault = failing("try delete pods", error)
     assert words in denial(live)
+
+
+def test_a_pod_that_is_ready_between_two_crashes_is_not_reported_as_kept(live: Live) -> None:
+    live.fault = failing(
+        "try delete pods", Refused(403, f"{OWN_POLICY}pod-deletions' denied request")
+    )
+    assert denial(live) == ""
 
 
 def test_a_dry_run_without_time_is_no_denial(live: Live) -> None:
