@@ -32,7 +32,8 @@ def test_everything_that_is_shipped_is_admitted(
         "rotationpolicies.noderotation.io,decoratorcontrollers.metacontroller.k8s.io,"
         "compositecontrollers.metacontroller.k8s.io,all,"
         "networkpolicies,poddisruptionbudgets,serviceaccounts,roles,rolebindings,clusterroles,"
-        "clusterrolebindings,priorityclasses,namespaces,crd",
+        "clusterrolebindings,priorityclasses,namespaces,crd,"
+        "validatingadmissionpolicies,validatingadmissionpolicybindings",
         "--all-namespaces",
         "--output=jsonpath={range .items[*]}{.kind}/{.metadata.name}{'\\n'}{end}",
     ).splitlines()

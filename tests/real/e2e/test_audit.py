@@ -4,6 +4,7 @@ from pathlib import Path
 
 from tests.support.real.e2e.audit import (
     UNUSED,
+    USED_BY_OTHER_FILES,
     Asked,
     Call,
     Right,
@@ -87,5 +88,5 @@ def test_a_right_that_nobody_needs_is_found() -> None:
 
 
 def test_what_stays_unused_is_granted_and_has_its_reason() -> None:
-    assert set(UNUSED) <= granted([*ALL, *DETACH_PODS, *MANAGE_BUDGETS], HOOKS)
+    assert {*UNUSED, *USED_BY_OTHER_FILES} <= granted([*ALL, *DETACH_PODS, *MANAGE_BUDGETS], HOOKS)
     assert all(UNUSED.values())

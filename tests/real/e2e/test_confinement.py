@@ -15,10 +15,10 @@ from noderotation.commands.main import group
 from noderotation.simulator.verdict.queries import annotation
 from tests.support.hook_calls.mergepatch import merged
 from tests.support.real.e2e.api import Api, Object
+from tests.support.real.e2e.audit import PROVOKED
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.drain.server import GracefulDrain
 from tests.support.real.e2e.drain.shapes import node as foreign_node
-from tests.support.real.e2e.fixtures import PROVOKED
 from tests.support.real.e2e.installation import NAMESPACE, Installation
 from tests.support.real.e2e.one_node import one_node, stage
 from tests.support.real.e2e.stage import RealStage

@@ -11,7 +11,7 @@ from functools import partial
 
 import pytest
 
-from tests.support.real.e2e.audit import UNUSED, asked, excesses, granted, idle
+from tests.support.real.e2e.audit import UNUSED, USED_BY_OTHER_FILES, asked, excesses, granted, idle
 from tests.support.real.e2e.control_plane import ControlPlane
 from tests.support.real.e2e.installation import SERVICE_ACCOUNT, Installation
 from tests.support.real.e2e.played import PLAYED
@@ -135,4 +135,4 @@ def test_no_right_is_idle(
     if chosen(request) != {one.name for one in CATALOGUE}:
         pytest.skip("only all scenarios together need all rights")
     rights = granted(installation.manifests(), SERVICE_ACCOUNT)
-    assert idle(asked(plane.audit_log), rights) == set(UNUSED)
+    assert idle(asked(plane.audit_log), rights) - USED_BY_OTHER_FILES.keys() == set(UNUSED)

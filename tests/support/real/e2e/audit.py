@@ -16,6 +16,8 @@ from tests.support.scenarios.stage import Object
 
 HOOKS = "noderotation-hooks"
 """The hook server's service account, which is asked about unless another one is named."""
+PROVOKED = "provoked.example.com/"
+"""The prefix of the keys with which a test makes noderotation's admission policies refuse a write."""
 WRITES = frozenset({"create", "update", "patch", "delete", "deletecollection"})
 
 
@@ -60,11 +62,14 @@ UNUSED: Mapping[Right, str] = {
     Right(
         "get", "karpenter.k8s.aws", "ec2nodeclasses"
     ): "only tests/real/aws has such node classes",
+}
+"""The rights that no scenario uses, each with the reason why it is granted all the same."""
+USED_BY_OTHER_FILES: Mapping[Right, str] = {
     Right("patch", "", "pods"): "only test_detach.py and test_weak_image.py detach Pods",
     Right("list", "", "resourcequotas"): "only a detach reads the quotas",
     Right("patch", "karpenter.sh", "nodepools"): "the scenarios' NodePools list their own budgets",
 }
-"""The rights that no scenario uses, each with the reason why it is granted all the same."""
+"""The audit log has these rights only if those files have run before the scenarios."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,9 +106,7 @@ def granted(manifests: Iterable[Object], account: str) -> frozenset[Right]:
 def asked(log: Path, account: str = HOOKS) -> list[Asked]:
     """All calls of a service account to resources so far (discovery left out)."""
     found = []
-    # The last line may be half written.
-    for line in log.read_text().split("\n")[:-1]:
-        entry = json.loads(line)
+    for entry in _entries(log):
         about = entry.get("objectRef", {})
         whose = entry["user"]["username"].rpartition(":")[2]
         if "resource" in about and whose == account:
@@ -117,10 +120,9 @@ def asked(log: Path, account: str = HOOKS) -> list[Asked]:
 
 def refused_by_own_policies(log: Path) -> list[str]:
     """Return the message of each write that noderotation has sent, and its own admission policies refused."""
-    entries = map(json.loads, log.read_text().split("\n")[:-1])
     messages = (
         entry.get("responseStatus", {}).get("message", "")
-        for entry in entries
+        for entry in _entries(log)
         if "impersonatedUser" not in entry
     )
     return [message for message in messages if OWN_POLICY in message]
@@ -145,6 +147,12 @@ def idle(made: Sequence[Asked], rights: Iterable[Right]) -> set[Right]:
     """The rights that no call needed."""
     distinct = {(one.call.verb, one.call.resource, one.group, one.namespace): one for one in made}
     return {right for right in rights if not any(map(right.covers, distinct.values()))}
+
+
+def _entries(log: Path) -> list[Object]:
+    """Return the log's entries, except for the refusals that a test has provoked."""
+    # The last line may be half written.
+    return [json.loads(line) for line in log.read_text().split("\n")[:-1] if PROVOKED not in line]
 
 
 def _namespace(thing: Object) -> str:

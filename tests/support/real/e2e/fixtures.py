@@ -12,8 +12,6 @@ from tests.support.real.e2e.progress import Say
 
 ON_A_CLUSTER = "plane"
 """The fixture by which a test shows that it needs the control plane."""
-PROVOKED = "provoked.example.com/"
-"""The prefix of the keys with which a test makes noderotation's admission policies refuse a write."""
 LONGEST = 3600
 """Seconds for one test, the first build of all programs included; each wait has its own bound."""
 
@@ -64,5 +62,4 @@ def installation(plane: ControlPlane) -> Iterator[Installation]:
     installed.install()
     with installed.controller():
         yield installed
-    refusals = refused_by_own_policies(plane.audit_log)
-    assert [each for each in refusals if PROVOKED not in each] == []
+    assert refused_by_own_policies(plane.audit_log) == []
