@@ -44,7 +44,7 @@ def test_no_invariant_breaks_while_only_pods_are_detached() -> None:
 
 
 def test_no_invariant_breaks_while_a_move_is_stopped() -> None:
-    broken, counted = weather(5)
+    broken, counted = weather(37)
     assert broken == []
     assert counted["moves stopped as Frozen"] > 0
 
