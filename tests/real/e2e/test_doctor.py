@@ -302,6 +302,21 @@ def test_a_detach_needs_the_permission_to_delete_where_owners_are_enforced(
     assert "manifests/permissions/detach-pods.yaml" in result["fix"]
 
 
+def test_the_budgets_are_tried_in_a_nodepool_that_has_as_many_as_karpenter_allows(
+    plane: ControlPlane, world: World, doctor: Doctor
+) -> None:
+    def set_budgets(budgets: list[Object]) -> None:
+        plane.api.patch("NodePool", POOL, {"spec": {"disruption": {"budgets": budgets}}})
+
+    before = world.pool()["spec"]["disruption"]["budgets"]
+    set_budgets([{"nodes": "0"}] * 50)
+    try:
+        with present(plane, policy(POOL, suspend=True, manageBudgets=True)):
+            doctor.until("passed", "budget-patch")
+    finally:
+        set_budgets(before)
+
+
 def test_a_cordoned_node_proves_nothing_and_recreate_needs_no_node_patch(
     plane: ControlPlane, world: World, doctor: Doctor
 ) -> None:
