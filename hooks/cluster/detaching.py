@@ -42,10 +42,13 @@ def restore_patch(get: GetObject, obj: Json) -> list[Json]:
     deployment = deployment_behind(get, obj)
     if deployment is None or _HASH in meta["labels"]:
         return []
-    others = [each for each in meta["ownerReferences"] if each["uid"] != deployment["uid"]]
+    others = list(meta["ownerReferences"])
+    added = [each for each in others if each["uid"] == deployment["uid"]]
     # The Deployment has been deleted and created again.
-    if others == meta["ownerReferences"]:
+    if not added:
         return []
+    # The Pod may have had this owner already before the detach.
+    others.remove(added[-1])
     wanted = deepcopy(obj)
     labels = {_HASH: detached_revision(meta["labels"]), **dict.fromkeys(names.DETACHED_LABELS)}
     update_map(wanted, ["metadata", "labels"], labels)

@@ -5,6 +5,7 @@ the PodDisruptionBudget release the Deployment's other Pods on the node, one aft
 """
 
 from hooks import names
+from hooks.rotation.health.controllers import read_health, workload_of
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.move.overlap import is_kept_by_pdb
@@ -37,6 +38,15 @@ def is_superseded(reader: Reader, pod: Pod) -> bool:
     """Return whether a release or a scale-down has ended all other Pods of the Pod's version."""
     replica_set = reader.controller(pod.namespace, "ReplicaSet", pod.controller_name)
     return replica_set is None or not replica_set.wanted
+
+
+def is_replaced(reader: Reader, pod: Pod) -> bool:
+    """Return whether the detached Pod's workload has all its Ready Pods without it."""
+    workload = workload_of(pod)
+    if workload is None:
+        return False
+    health = read_health(reader, workload)
+    return health.ready - sum(p.ready for p in health.pods if p.detached) >= health.size
 
 
 def _is_spare(reader: Reader, workload: Progress, pod: Pod, old_node: str) -> bool:

@@ -13,7 +13,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.context import View
-from hooks.rotation.health.controllers import belongs_to, read_health, workload_of
+from hooks.rotation.health.controllers import belongs_to
 from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.lane import Lane
@@ -23,7 +23,7 @@ from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, Reader, ReadError
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.model.writes import RestorePod
-from hooks.rotation.move.detached import is_superseded
+from hooks.rotation.move.detached import is_replaced, is_superseded
 
 _DETACHED: Final = tuple(
     Selector(match_expressions=(Requirement(key, "Exists"),)) for key in names.DETACHED_LABELS
@@ -51,7 +51,7 @@ def with_detached_pods(view: View, decision: Decision) -> Decision:
 
 
 def _restores(view: View, pods: Sequence[Pod]) -> list[RestorePod]:
-    judged = ((pod, _is_replaced(view, pod)) for pod in pods)
+    judged = ((pod, _has_failed_for_good(view, pod)) for pod in pods)
     return [RestorePod(p.namespace, p.name, failed, failed and p.ready) for p, failed in judged]
 
 
@@ -94,13 +94,8 @@ def _is_needed(view: View, pod: Pod) -> bool:
     is_awaited = any(belongs_to(pod, e.workload) for e in evictions if e.is_undecided(view.now))
     # Healing needs a dead Pod until it has recovered, or its workload is complete without it.
     is_dead = not judge(pod, view.now, view.terms).is_healthy
-    return is_awaited and is_dead and not _is_replaced(view, pod)
+    return is_awaited and is_dead and not is_replaced(reader, pod)
 
 
-def _is_replaced(view: View, pod: Pod) -> bool:
-    """Return whether the Pod fails, and its workload has all its Ready Pods without it."""
-    workload = workload_of(pod)
-    if workload is None or judge(pod, view.now, view.terms).is_healthy:
-        return False
-    health = read_health(view.reader, workload)
-    return health.ready - sum(p.ready for p in health.pods if p.detached) >= health.size
+def _has_failed_for_good(view: View, pod: Pod) -> bool:
+    return not judge(pod, view.now, view.terms).is_healthy and is_replaced(view.reader, pod)

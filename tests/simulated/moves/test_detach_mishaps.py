@@ -27,6 +27,7 @@ from tests.support.moves.nights import (
     NEW_IMAGE,
     annotate_pool,
     at_the_end,
+    events,
     fewest_ready,
     night,
     remaining_old_nodes,
@@ -103,6 +104,22 @@ def test_a_crash_after_any_write_leaves_no_detached_pod(
         if left[0] > 0:
             break
     assert fatal > 2
+
+
+class _RefusingToGiveBack(TwinStage):
+    @override
+    def call_api(self, request: transport.Request) -> transport.Response:
+        operations = json.loads(request.payload or "[]") if is_patch_of_pod(request) else []
+        if any(each["op"] != "remove" and each["path"].endswith(f"/{HASH}") for each in operations):
+            return transport.Response(403, {}, b'{"message": "labels are fixed"}')
+        return super().call_api(request)
+
+
+@pytest.mark.long
+def test_a_pod_that_cannot_be_given_back_serves_until_it_is_replaced() -> None:
+    run = night(service("web"), BAD_IMAGE, like=DETACHING, stage=_RefusingToGiveBack)
+    assert events(run, "WriteRefused")
+    assert (fewest_ready(run, "web"), strays(run, "web")) == (1, [])
 
 
 # --- noderotation is removed in mid-move. ---
