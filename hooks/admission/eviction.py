@@ -21,18 +21,19 @@ from typing import Final
 
 from structlog import get_logger
 
+from hooks import names
 from hooks.admission.memory import DenialMemory
 from hooks.admission.reading import EvictionReader
 from hooks.admission.response import render
 from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
-from hooks.cluster.errors import ClusterError, Conflict, OutOfTime
+from hooks.cluster.errors import ClusterError, Conflict, OutOfTime, Refused
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.patches import build_patch
 from hooks.drain.consequences import Verdict
-from hooks.drain.model import DrainContext, EvictionCase, Kind, Read, Review, Unread
+from hooks.drain.model import Deployment, DrainContext, EvictionCase, Kind, Read, Review, Unread
 from hooks.drain.reasons import FAILURES, Reason
 from hooks.drain.verdict import allow_after_failure, decide_eviction, keep_delaying
-from hooks.drain.writes import DeploymentEvent
+from hooks.drain.writes import DeploymentEvent, build_event
 from hooks.protocol.admission_review import parse_review
 from hooks.protocol.errors import ShapeError
 from hooks.settings import Settings
@@ -166,10 +167,7 @@ class EvictionReview:
                 # A concurrent request for this Pod may have patched the Deployment first.
                 case = self._outdated(case)
             except ClusterError as error:
-                return allow_after_failure(
-                    Reason.TRACKING_NOT_WRITTEN,
-                    f"The webhook failed to annotate the Deployment ({error})",
-                )
+                return _allow_without_patch(case, error)
             else:
                 if verdict.reason is not Reason.KEPT_POD_CHANGING:
                     break
@@ -205,6 +203,22 @@ class EvictionReview:
         with suppress(OutOfTime):
             for event in events:
                 recorder.create(event_body(event))
+
+
+def _allow_without_patch(case: EvictionCase, error: ClusterError) -> Verdict:
+    """Return the decision after a failed patch. A refusal will recur, so it also gets a Warning Event."""
+    failure = f"The webhook failed to annotate the Deployment ({error})"
+    verdict = allow_after_failure(Reason.TRACKING_NOT_WRITTEN, failure)
+    if not isinstance(error, Refused) or not isinstance(case.deployment, Deployment):
+        return verdict
+    note = (
+        f"Pod {case.review.pod} is evicted without waiting for a replacement Pod. Run `noderotation"
+        f" doctor`, which says what to change. {failure}."
+    )
+    event = build_event(
+        case.deployment, names.DRAIN_IMPOSSIBLE, case.review.pod, note, case.terms.now
+    )
+    return replace(verdict, announcements=(event,))
 
 
 def _wait_for_next_patch(tried: list[object], version: object, deadline: float) -> bool:

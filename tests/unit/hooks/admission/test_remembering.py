@@ -192,6 +192,9 @@ def test_a_patch_that_failed_was_not_recorded() -> None:
 
     asked.live.fault = refused
     assert asked.ask()["allowed"] is True
+    (event,) = asked.live.events.values()
+    assert (event["type"], event["reason"]) == ("Warning", names.DRAIN_IMPOSSIBLE)
+    assert "deployments is forbidden" in event["note"]
     asked.live.fault = lambda _verb, _name: None
     assert asked.ask()["allowed"] is False
     marks = asked.live.objects[DEPLOYMENTS]["default/single"]["metadata"]["annotations"]
