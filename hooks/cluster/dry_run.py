@@ -9,9 +9,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
+from urllib.parse import urlencode
 
 from hooks.cluster.admin import server_time
-from hooks.cluster.connection import JSON, JSON_PATCH, NO_QUERY, OK, Connection
+from hooks.cluster.connection import FIELD_MANAGER, JSON, JSON_PATCH, NO_QUERY, OK, Connection
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.impersonation import IMPERSONATE_USER
 from hooks.cluster.reader import ApiReader
@@ -102,12 +103,13 @@ class DryRunClient:
             # If a DELETE has a body, the API server ignores the options in the query.
             body = {**body, "dryRun": [_DRY_RUN]}
         headers = {"Accept": JSON, "Content-Type": JSON_PATCH if method == "PATCH" else JSON}
+        query = {"dryRun": _DRY_RUN, **(FIELD_MANAGER if method == "PATCH" else NO_QUERY)}
         if as_user:
             headers[IMPERSONATE_USER] = as_user
         response = _send(
             self._connection,
             method,
-            f"{path}?dryRun={_DRY_RUN}",
+            f"{path}?{urlencode(query)}",
             headers,
             json.dumps(body).encode(),
         )

@@ -8,12 +8,11 @@ import re
 from http import HTTPStatus
 from typing import Any, Final
 
+from hooks.names import OWN_POLICY
 from hooks.rotation.model.reader import ListTooLongError, ReadError, ReadTimeoutError
 
 DENIAL_STATUSES: Final = frozenset({400, 403, 422})
 """The HTTP statuses with which admission webhooks, RBAC and admission policies refuse a request."""
-OWN_POLICY: Final = "ValidatingAdmissionPolicy 'noderotation-"
-"""How the API server's refusals and warnings begin to name one of noderotation's own policies."""
 _RBAC_DENIAL: Final = re.compile(r'cannot [a-z]+ resource "|on a resource you can.t delete')
 """The second wording is that of the admission plugin OwnerReferencesPermissionEnforcement."""
 

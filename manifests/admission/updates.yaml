@@ -98,32 +98,42 @@ spec:
         variables.newPodAnnotations.filter(k, variables.oldPodAnnotations[?k] != optional.of(variables.newPodAnnotations[k])) +
         variables.oldPodAnnotations.filter(k, !(k in variables.newPodAnnotations))
 
-    # A policy sees the object after all mutating webhooks, whose stamps must stop no rotation. The API server enters each key
-    # that a client sets into managedFields before it calls them, so a key that is missing there is a stamp. Empty entries prove
-    # nothing. Neither do unchanged ones, because the API server keeps those if it cannot track a write. But a rotation can write
-    # the same annotation of Karpenter's kinds twice in a second, and no key of those can run code or redirect traffic.
+    # A policy sees the object after all mutating webhooks, whose stamps must stop no rotation. Before it calls them, the API server
+    # enters each key that a client sets into managedFields. So a key that is missing from the client's entry is a stamp. That entry
+    # is known if the request names it, or else it can be any. The API server merges surplus entries into ancient-changes.
     - name: managers
       expression: dyn(object).metadata.?managedFields.orValue([])
-    - name: findsStamps
+    - name: written
       expression: >-
-        size(variables.managers) > 0 &&
-        (request.kind.group == 'karpenter.sh' || variables.managers != dyn(oldObject).metadata.?managedFields.orValue([]))
+        variables.managers.filter(m, dyn(request.options).?fieldManager.orValue('') != 'noderotation' ||
+        m.?manager.orValue('') in ['noderotation', 'ancient-changes']).map(m, m.?fieldsV1.orValue({}))
+    # Unchanged entries prove nothing, because the API server keeps them if it cannot track a write.
+    - name: isTracked
+      expression: size(variables.managers) > 0 && variables.managers != dyn(oldObject).metadata.?managedFields.orValue([])
+    # But they also stay if noderotation writes a key twice in a second. So only Nodes and Pods need the proof, whose keys can
+    # redirect traffic. For the other kinds, it is enough that the key is no setting of Karpenter or of the graceful drain.
+    - name: findsStamps
+      expression: variables.isTracked || !(variables.kind in ['Node', 'Pod'])
+    - name: settings
+      expression: "'^(.*[.])?(karpenter|graceful-drain)[.][^/]*/'"
     - name: foreignLabels
       expression: >-
         variables.labels.filter(k, !k.matches('^(' + variables.allowed.labels + ')$') &&
         !variables.tolerated.exists(p, k.startsWith(p)) &&
-        !(variables.findsStamps && k in variables.newLabels &&
-        !variables.managers.exists(m, m.?fieldsV1[?'f:metadata'][?'f:labels'][?('f:' + k)].hasValue())))
+        !(variables.findsStamps && k in variables.newLabels && !k.matches(variables.settings) &&
+        !variables.written.exists(f, f[?'f:metadata'][?'f:labels'][?('f:' + k)].hasValue())))
     - name: foreignAnnotations
       expression: >-
         variables.annotations.filter(k, !k.matches('^(' + variables.allowed.annotations + ')$') &&
         !variables.tolerated.exists(p, k.startsWith(p)) &&
-        !(variables.findsStamps && k in variables.newAnnotations &&
-        !variables.managers.exists(m, m.?fieldsV1[?'f:metadata'][?'f:annotations'][?('f:' + k)].hasValue())))
+        !(variables.findsStamps && k in variables.newAnnotations && !k.matches(variables.settings) &&
+        !variables.written.exists(f, f[?'f:metadata'][?'f:annotations'][?('f:' + k)].hasValue())))
     - name: foreignPodAnnotations
       expression: >-
         variables.podAnnotations.filter(k, k != 'kubectl.kubernetes.io/restartedAt' &&
-        !variables.tolerated.exists(p, k.startsWith(p)))
+        !variables.tolerated.exists(p, k.startsWith(p)) &&
+        !(variables.isTracked && k in variables.newPodAnnotations &&
+        !variables.written.exists(f, f[?'f:spec'][?'f:template'][?'f:metadata'][?'f:annotations'][?('f:' + k)].hasValue())))
     - name: foreignFields
       expression: variables.spec.filter(k, !k.matches('^(' + variables.allowed.spec + ')$'))
 

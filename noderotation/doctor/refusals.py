@@ -6,7 +6,7 @@ from typing import Final
 
 from hooks import names
 from hooks.cluster.dry_run import DryRunResult
-from hooks.cluster.errors import OWN_POLICY, ClusterError, NotFound, Refused
+from hooks.cluster.errors import ClusterError, NotFound, Refused
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 
 _FOREIGN_KEY: Final = re.compile(r"may not change the (?:label|annotation) ([\w./-]+)")
@@ -73,7 +73,7 @@ def judge(result: DryRunResult, what: str, fix: str) -> Outcome:
 
 def _own_policy_fix(answer: str) -> str:
     """Return what to set if ``answer`` is from one of noderotation's own admission policies, or ""."""
-    if OWN_POLICY not in answer:
+    if names.OWN_POLICY not in answer:
         return ""
     cause = (
         "A mutating webhook has changed the request, and noderotation's own policy refuses that."

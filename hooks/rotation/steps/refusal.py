@@ -49,7 +49,7 @@ _CONSEQUENCES: Final[Mapping[type, str]] = {
     DeregisterNode: "The Node stays in its load balancers until Karpenter drains it.",
     EvictPods: "The Pod stays on the node on which it has failed.",
     UndoRestarts: "The Deployment keeps a second Pod, which may be unable to start.",
-    RestorePod: "The Pod stays outside its ReplicaSet, unless its PodDisruptionBudget allows an eviction.",
+    RestorePod: "The Pod stays outside its ReplicaSet, and is evicted once its workload is Ready without it.",
     ReopenNode: f"The Node may keep the taint {names.CLOSED}, which keeps new Pods away.",
 }
 _ROLES: Final = {"an Eviction for Pod": names.EVICTION_ROLE, "Pod": names.DETACH_ROLE}
@@ -149,6 +149,8 @@ def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
     if f'cannot {refusal.verb} resource "' in refusal.message:
         role = _ROLES.get(refusal.kind, "noderotation-hooks")
         advice = f"Restore that permission in the ClusterRole {role}."
+    elif names.OWN_POLICY in refusal.message:
+        advice = f"Run `noderotation doctor {obs.pool.name}`, which names the chart value to set."
     else:
         advice = (
             "Change the admission policy or webhook so that it allows this request from the "

@@ -10,7 +10,7 @@ import requests
 from click.testing import CliRunner
 
 from hooks import names
-from hooks.cluster.errors import OWN_POLICY
+from hooks.names import OWN_POLICY
 from noderotation.commands.main import group
 from noderotation.simulator.verdict.queries import annotation
 from tests.support.hook_calls.mergepatch import merged
@@ -69,11 +69,20 @@ def targets(plane: ControlPlane, installation: Installation) -> Iterator[dict[st
     api.delete("NodePool", POOL)
 
 
-def patch(api: Api, targets: dict[str, Object], account: str, target: str, change: object) -> str:
+def patch(
+    api: Api,
+    targets: dict[str, Object],
+    account: str,
+    target: str,
+    change: object,
+    *,
+    manager: str = "noderotation",
+) -> str:
     meta = targets[target]["metadata"]
     place = (target.removeprefix("foreign-"), meta["name"], f"--namespace={manifests.NAMESPACE}")
     kind = "json" if isinstance(change, list) else "merge"
-    return refusal(api, account, "patch", *place, f"--type={kind}", f"--patch={json.dumps(change)}")
+    flags = (f"--type={kind}", f"--patch={json.dumps(change)}", f"--field-manager={manager}")
+    return refusal(api, account, "patch", *place, *flags)
 
 
 def put(path: str, value: object) -> list[Object]:
@@ -86,6 +95,11 @@ def meta(**fields: object) -> Object:
 
 SECRET = {"name": "stolen", "secret": {"secretName": "tenants"}}
 UNTRACKED = {"manager": "a", "operation": "Update", "apiVersion": "v1", "fieldsType": "FieldsV1"}
+CROWD = [
+    UNTRACKED
+    | {"manager": f"m{n}", "time": "2099-01-01T00:00:00Z", "fieldsV1": {"f:spec": {f"f:x{n}": {}}}}
+    for n in range(12)
+]
 FORBIDDEN: dict[str, tuple[str, object]] = {
     "a Pod's image": ("pod", put("/spec/containers/0/image", "evil:1")),
     "a Pod's label": ("pod", meta(labels={"app": "payments"})),
@@ -115,6 +129,17 @@ FORBIDDEN: dict[str, tuple[str, object]] = {
     "a NodePool's label": ("nodepool", meta(labels={"team": "other"})),
     "a finalizer": ("nodeclaim", meta(finalizers=None)),
     "a drain's deadline": ("nodeclaim", meta(annotations={names.TERMINATION_TIME_ANNOTATION: "1"})),
+    "a drain's deadline, with forged managedFields": (
+        "nodeclaim",
+        meta(
+            annotations={names.TERMINATION_TIME_ANNOTATION: "1"},
+            managedFields=[UNTRACKED | {"apiVersion": "x/v9", "fieldsV1": {"f:spec": {}}}],
+        ),
+    ),
+    "a label, with so many managers that they are merged": (
+        "pod",
+        meta(labels={"role": "admin"}, managedFields=CROWD),
+    ),
     "a Node's label": ("node", meta(labels={"node-role.kubernetes.io/ingress": "true"})),
     "a Node's annotation": ("node", meta(annotations={"cni.example.com/address": "10.0.0.1"})),
     "another taint": ("node", {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}}),
@@ -125,8 +150,8 @@ FORBIDDEN: dict[str, tuple[str, object]] = {
 
 @pytest.mark.parametrize("case", FORBIDDEN)
 def test_an_update_is_refused(plane: ControlPlane, targets: dict[str, Object], case: str) -> None:
-    for account in (HOOKS, EVICTION):
-        assert OWN_POLICY in patch(plane.api, targets, account, *FORBIDDEN[case])
+    for account, manager in ((HOOKS, "noderotation"), (EVICTION, "karpenter")):
+        assert OWN_POLICY in patch(plane.api, targets, account, *FORBIDDEN[case], manager=manager)
     assert patch(plane.api, targets, "another", *FORBIDDEN[case]) == ""
 
 
@@ -226,8 +251,19 @@ def test_a_ready_pod_cannot_be_deleted(plane: ControlPlane, targets: dict[str, O
 
 
 @contextmanager
-def stamping(stage: RealStage, node: str, key: str, resources: list[str]) -> Iterator[None]:
-    """Put a changing label and annotation into noderotation's updates of the stage's objects."""
+def stamping(
+    plane: ControlPlane,
+    name: str,
+    first: str,
+    key: str,
+    resources: list[str],
+    *,
+    template: bool = False,
+) -> Iterator[None]:
+    """Put a changing label and annotation into noderotation's updates of the objects with that name.
+
+    ``first`` is an object of the first resource, which shows when the stamps have begun.
+    """
     rule = {
         "apiGroups": ["*"],
         "apiVersions": ["v1"],
@@ -236,8 +272,12 @@ def stamping(stage: RealStage, node: str, key: str, resources: list[str]) -> Ite
     }
     stamp = f"{{'{key}': oldObject.metadata.resourceVersion}}"
     change = f"Object{{metadata: Object.metadata{{labels: {stamp}, annotations: {stamp}}}}}"
+    if template:
+        constant = f"Object.spec.template.metadata{{annotations: {{'{key}': 'a'}}}}"
+        inner = f"Object.spec.template{{metadata: {constant}}}"
+        change = f"{change[:-1]}, spec: Object.spec{{template: {inner}}}}}"
     by_us = "request.dryRun || request.userInfo.username != 'admin'"
-    condition = f"request.name.contains('{stage.name}') && ({by_us})"
+    condition = f"request.name.contains('{name}') && ({by_us})"
     spec = {
         "matchConstraints": {"resourceRules": [rule]},
         "matchConditions": [{"name": "scope", "expression": condition}],
@@ -247,19 +287,41 @@ def stamping(stage: RealStage, node: str, key: str, resources: list[str]) -> Ite
         ],
     }
     objects = (
-        thing(ADMISSION, "MutatingAdmissionPolicy", stage.name, spec=spec),
-        thing(
-            ADMISSION, "MutatingAdmissionPolicyBinding", stage.name, spec={"policyName": stage.name}
-        ),
+        thing(ADMISSION, "MutatingAdmissionPolicy", name, spec=spec),
+        thing(ADMISSION, "MutatingAdmissionPolicyBinding", name, spec={"policyName": name}),
     )
-    probe = ("annotate", "node", node, "a=b", "--dry-run=server", "--output=json")
+    place = (resources[0], first, f"--namespace={manifests.NAMESPACE}")
+    probe = ("annotate", *place, "a=b", "--dry-run=server", "--output=json")
 
     def is_stamped() -> bool:
-        return annotation(json.loads(stage.api.kubectl(*probe)), key) is not None
+        return annotation(json.loads(plane.api.kubectl(*probe)), key) is not None
 
-    with present(stage.plane, *objects):
+    with present(plane, *objects):
         wait_until("updates are stamped", is_stamped, WAIT)
         yield
+
+
+def test_a_stamp_on_a_deployment_stops_no_quick_series_of_patches(
+    plane: ControlPlane, targets: dict[str, Object]
+) -> None:
+    """The first patch also gets a stamp on the template. Several of the others share their second."""
+    name = targets["deployment"]["metadata"]["name"]
+    who = f"--as=system:serviceaccount:{NAMESPACE}:{EVICTION}", "--as-group=system:masters"
+    command = (
+        "annotate",
+        "deployment",
+        name,
+        f"--namespace={manifests.NAMESPACE}",
+        "--overwrite",
+        "--field-manager=noderotation",
+        *who,
+    )
+    with stamping(plane, POOL, name, "example.com/changed", ["deployments"], template=True):
+        for number in range(12):
+            plane.api.kubectl(*command, f"{names.DRAIN_KEPT_POD}={number}")
+        plane.api.kubectl(*command, f"{names.DRAIN_KEPT_POD}-")
+    stored = plane.api.get("Deployment", name, manifests.NAMESPACE)
+    assert annotation(stored["spec"]["template"], "example.com/changed") == "a"
 
 
 def is_cordoned(stage: RealStage, node: str) -> bool:
@@ -277,8 +339,11 @@ def await_a_slow_successor(driver: RotationDriver, stage: RealStage, node: str) 
 def test_a_stamp_on_every_update_breaks_no_uncordon_and_no_rotation(stage: RealStage) -> None:
     driver, claim, node = one_node(stage)
     await_a_slow_successor(driver, stage, node)
+    # Karpenter owns the keys that it copies from the NodeClaim, and a client may have set any other.
+    stage.api.kubectl("label", "node", node, "example.com/changed=never")
     with stamping(
-        stage,
+        stage.plane,
+        stage.name,
         node,
         "example.com/changed",
         ["nodes", "nodeclaims", "nodepools", "pods", "deployments"],
@@ -296,11 +361,10 @@ def test_a_stamp_on_every_update_breaks_no_uncordon_and_no_rotation(stage: RealS
 def test_a_refused_uncordon_names_the_policy_and_doctor_names_the_remedy(
     stage: RealStage, plane: ControlPlane
 ) -> None:
-    """A webhook that overwrites a key which a client has set cannot be told from that client."""
+    """A key of Karpenter never counts as a stamp."""
     driver, claim, node = one_node(stage)
-    key = f"{PROVOKED}owner"
-    stage.api.kubectl("label", "node", node, f"{key}=platform")
-    with stamping(stage, node, key, ["nodes"]), visibly_running(plane):
+    key = f"karpenter.{PROVOKED}owner"
+    with stamping(plane, stage.name, node, key, ["nodes"]), visibly_running(plane):
         flags = [f"--kubeconfig={plane.kubeconfig}", "--output=json", "--wait=0"]
         report = json.loads(CliRunner().invoke(group, ["doctor", driver.pool, *flags]).stdout)
     (fix,) = (each["fix"] for each in report["checks"] if each["check"] == "node-patch")
@@ -327,7 +391,7 @@ def test_a_refused_uncordon_names_the_policy_and_doctor_names_the_remedy(
         "--type=json",
         "--patch",
     )
-    with stamping(stage, node, key, ["nodes"]):
+    with stamping(plane, stage.name, node, key, ["nodes"]):
         assert stage.command("abort", driver.pool).status == 0
         event = stage.wait_for(
             "a Warning that names the policy",
@@ -338,7 +402,7 @@ def test_a_refused_uncordon_names_the_policy_and_doctor_names_the_remedy(
         assert f"{OWN_POLICY}updates'" in event["message"]
         assert is_cordoned(stage, node)
         stage.api.kubectl(
-            *policy, json.dumps(put("/spec/variables/0/expression", f"dyn(['{PROVOKED}'])"))
+            *policy, json.dumps(put("/spec/variables/0/expression", f"dyn(['{key}'])"))
         )
         try:
             wait_until("the node is uncordoned", lambda: not is_cordoned(stage, node), 2 * WAIT)

@@ -11,7 +11,7 @@ from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
-from hooks.cluster.errors import OWN_POLICY
+from hooks.names import OWN_POLICY
 from tests.support.scenarios.stage import Object
 
 HOOKS = "noderotation-hooks"

@@ -11,9 +11,10 @@ import pytest
 
 from hooks import names
 from hooks.cluster.apply import Applier
-from hooks.cluster.errors import OWN_POLICY, ClusterError, OutOfTime, Refused, Unavailable
+from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.reader import ApiReader
+from hooks.names import OWN_POLICY
 from hooks.protocol.core import parse_pod
 from hooks.rotation.model.healing import EVICTION_TIME, Eviction, Healing, Removal
 from hooks.rotation.model.nodepool import Pool

@@ -29,9 +29,10 @@ def test_every_write_is_a_dry_run(server: StandIn, connection: Connection) -> No
     client.patch(f"{CLAIMS}/a", [])
     client.delete(f"{CLAIMS}/a", uid="u", as_user="somebody")
     client.update(f"{CLAIMS}/a", {})
-    assert [(seen.method, seen.query) for seen in server.seen] == [
-        (method, {"dryRun": "All"}) for method in ("POST", "PATCH", "DELETE", "PUT")
+    assert [(seen.method, seen.query["dryRun"]) for seen in server.seen] == [
+        (method, "All") for method in ("POST", "PATCH", "DELETE", "PUT")
     ]
+    assert server.seen[1].query["fieldManager"] == "noderotation"
     delete = server.seen[2]
     # The API server reads the options of a DELETE from the body, and then ignores the query.
     assert delete.body["dryRun"] == ["All"]
