@@ -75,15 +75,10 @@ def _own_policy_fix(answer: str) -> str:
     """Return what to set if ``answer`` is from one of noderotation's own admission policies, or ""."""
     if names.OWN_POLICY not in answer:
         return ""
-    cause = (
-        "A mutating webhook has changed the request, and noderotation's own policy refuses that."
-    )
+    cause = "A mutating webhook or policy has changed the request, which noderotation's own policy forbids."
     place = "(docs/guides/production.md#admission-policies)"
     if key := _FOREIGN_KEY.search(answer):
         return (
             f"{cause} Add {key[1]} to the chart value admissionPolicies.toleratedPrefixes {place}."
         )
-    return (
-        f"{cause} Exempt noderotation's ServiceAccounts from that webhook, or set"
-        f" the chart value admissionPolicies.action=Warn {place}."
-    )
+    return f"{cause} Exempt noderotation's ServiceAccounts from what has changed it {place}."
