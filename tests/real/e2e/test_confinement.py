@@ -301,29 +301,6 @@ def stamping(
         yield
 
 
-def test_a_stamp_on_a_deployment_stops_no_quick_series_of_patches(
-    plane: ControlPlane, targets: dict[str, Object]
-) -> None:
-    """The first patch also gets a stamp on the template. Several of the others share their second."""
-    name = targets["deployment"]["metadata"]["name"]
-    who = f"--as=system:serviceaccount:{NAMESPACE}:{EVICTION}", "--as-group=system:masters"
-    command = (
-        "annotate",
-        "deployment",
-        name,
-        f"--namespace={manifests.NAMESPACE}",
-        "--overwrite",
-        "--field-manager=noderotation",
-        *who,
-    )
-    with stamping(plane, POOL, name, "example.com/changed", ["deployments"], template=True):
-        for number in range(12):
-            plane.api.kubectl(*command, f"{names.DRAIN_KEPT_POD}={number}")
-        plane.api.kubectl(*command, f"{names.DRAIN_KEPT_POD}-")
-    stored = plane.api.get("Deployment", name, manifests.NAMESPACE)
-    assert annotation(stored["spec"]["template"], "example.com/changed") == "a"
-
-
 def is_cordoned(stage: RealStage, node: str) -> bool:
     return bool(stage.api.get("Node", node)["spec"].get("unschedulable"))
 
@@ -440,3 +417,27 @@ def test_a_forged_review_changes_nothing(
             assert post(drain.url) == (200, True)
     finally:
         drain.remove()
+
+
+# This test comes last, because it replaces the Pod of `targets`.
+def test_a_stamp_on_a_deployment_stops_no_quick_series_of_patches(
+    plane: ControlPlane, targets: dict[str, Object]
+) -> None:
+    """The first patch also gets a stamp on the template. Several of the others share their second."""
+    name = targets["deployment"]["metadata"]["name"]
+    who = f"--as=system:serviceaccount:{NAMESPACE}:{EVICTION}", "--as-group=system:masters"
+    command = (
+        "annotate",
+        "deployment",
+        name,
+        f"--namespace={manifests.NAMESPACE}",
+        "--overwrite",
+        "--field-manager=noderotation",
+        *who,
+    )
+    with stamping(plane, POOL, name, "example.com/changed", ["deployments"], template=True):
+        for number in range(12):
+            plane.api.kubectl(*command, f"{names.DRAIN_KEPT_POD}={number}")
+        plane.api.kubectl(*command, f"{names.DRAIN_KEPT_POD}-")
+    stored = plane.api.get("Deployment", name, manifests.NAMESPACE)
+    assert annotation(stored["spec"]["template"], "example.com/changed") == "a"
