@@ -64,7 +64,7 @@ class DrainObjects:
     def rules(self) -> DrainRules:
         """Return the webhook's configuration. Raise InputError if the webhook would refuse a setting."""
         values: dict[str, Any] = {}
-        for option in (each for each in OPTIONS if each.field in _KEYS):
+        for option in (OPTIONS[field] for field in _KEYS):
             key = _KEYS[option.field]
             given = self._environment.get(option.variable, self._data.get(key)) or option.default
             setting = f"The graceful drain's setting {key}"

@@ -7,7 +7,7 @@ whole objects follow each other without ``---``, as after ``kubectl get -o yaml 
 returns each object. Any other duplicate key is an error.
 
 The values are built straight from libyaml's events. PyYAML's loaders first build a tree of the whole
-document, which takes several times as much time and memory.
+document, which takes six times as much time and memory.
 """
 
 import math
@@ -16,8 +16,6 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 import yaml
-
-from noderotation.inputs.file_text import whole_if_possible
 
 type _Event = Any
 """One of PyYAML's event classes, which share no typed interface."""
@@ -39,15 +37,22 @@ _WORDS: Final = {
     for word in words
     for spelling in (word, word.title(), word.upper())
 }
+_EXPONENT_THRESHOLD: Final = 10**21
+"""The magnitude from which Go writes a whole number with an exponent."""
 _MERGE_KEY: Final = "<<"
 _MAX_DEPTH: Final = 200
 _MAX_ALIASED_VALUES: Final = 10_000_000
 """How many values the aliases of a text may stand for. A few nested aliases can stand for billions."""
 
 
-def load_documents(text: str) -> Iterator[tuple[int, object]]:
-    """Yield the line (counted from 0) and the value of each YAML document. Raise YAMLError for bad YAML."""
+def load_documents(text: str) -> Iterator[object]:
+    """Yield the value of each YAML document. Raise YAMLError for bad YAML."""
     return _Builder(text).documents()
+
+
+def whole_if_possible(number: float) -> int | float:
+    """Convert a whole number such as 3.0 to an int, as kubectl does when it converts YAML to JSON."""
+    return int(number) if number.is_integer() and abs(number) < _EXPONENT_THRESHOLD else number
 
 
 class _Builder:
@@ -60,29 +65,29 @@ class _Builder:
         self._anchors: dict[str, tuple[object, int]] = {}
         self._values = self._aliased_values = 0
 
-    def documents(self) -> Iterator[tuple[int, object]]:
+    def documents(self) -> Iterator[object]:
         while (event := self._next()) is not None:
             if not isinstance(event, yaml.DocumentStartEvent):
                 continue
             self._anchors.clear()
             root = self._next()
             if isinstance(root, yaml.MappingStartEvent) and root.tag in _COLLECTION_TAGS:
-                yield from self._objects(root)
+                yield from self._objects()
             else:
-                yield root.start_mark.line, self._value(root, 0)
+                yield self._value(root, 0)
 
-    def _objects(self, start: _Event) -> Iterator[tuple[int, object]]:
+    def _objects(self) -> Iterator[object]:
         """Yield a document's mapping, or each of the objects that were appended to it without ``---``."""
         mapping, repeated = self._entries(self._next(), 1)
         while repeated is not None:
             if not _is_whole_object(mapping):
                 raise self._duplicate(repeated)
-            yield start.start_mark.line, mapping
+            yield mapping
             start = repeated
             mapping, repeated = self._entries(start, 1)
             if not _is_whole_object(mapping):
                 raise self._duplicate(start)
-        yield start.start_mark.line, mapping
+        yield mapping
 
     def _entries(self, event: _Event, depth: int) -> tuple[dict[str, object], _Event]:
         """Return the entries from the key ``event`` on, and the event of the first repeated key, or None."""

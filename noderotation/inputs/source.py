@@ -127,7 +127,7 @@ def _read_file(
             raise CannotTell(f"{problem} Check the command that wrote it, or leave it out.")
         print_caveat(problem)
 
-    documents = read_documents(path, listed=listed, note=note, on_empty=on_empty)
+    documents = read_documents(path, listed=listed, on_empty=on_empty)
     if (first := next(documents, None)) is None:
         note(f"No Kubernetes object was found in {source_of(path)}.")
     else:

@@ -106,7 +106,7 @@ def test_dialect(tmp_path: Path, text: str, expected: list[dict[str, Any]]) -> N
         pytest.param("[1]: 2", "line 1, column 1: a key must be a string", id="a list as a key"),
         pytest.param(
             "a: {{ .Values.a }}",
-            "line 1, column 5: a key must be a string. The input looks like a template. Render it "
+            "line 1, column 5: a key must be a string. Line 1 looks like a template. Render it "
             "first, for example with `helm template`.",
             id="a template",
         ),
@@ -133,7 +133,7 @@ def test_unreadable_text(tmp_path: Path, text: str, problem: str) -> None:
 def test_files_that_are_no_text(tmp_path: Path) -> None:
     path = tmp_path / "image.yaml"
     path.write_bytes(b"\xff\xfe\x00")
-    with pytest.raises(InputError, match=r"image\.yaml: The input is not UTF-8 text"):
+    with pytest.raises(InputError, match=r"image\.yaml: The input is not UTF-16-LE text"):
         values(path)
     with pytest.raises(InputError, match=r"absent\.yaml: No such file or directory"):
         values(tmp_path / "absent.yaml")

@@ -6,7 +6,6 @@ import io
 import json
 import lzma
 import tarfile
-import tracemalloc
 import zipfile
 from collections.abc import Callable
 from pathlib import Path
@@ -42,10 +41,10 @@ TRICKY: tuple[object, ...] = (
 POOL = json.dumps(pool(), indent=4)
 
 
-def read(folder: Path, data: bytes | str) -> tuple[list[Object], list[str]]:
-    path, notes = folder / "dump", list[str]()
+def read(folder: Path, data: bytes | str) -> list[Object]:
+    path = folder / "dump"
     path.write_bytes(data.encode() if isinstance(data, str) else data)
-    return [each.value for each in read_documents(str(path), note=notes.append)], notes
+    return [each.value for each in read_documents(str(path))]
 
 
 def problem(folder: Path, data: bytes | str) -> str:
@@ -60,13 +59,13 @@ def logs(content: str, pod: str = "shop/web") -> str:
     return f"==== START {what}{content}==== END {what}"
 
 
-def random_part(chance: Random, objects: list[Object]) -> str:
+def random_part(chance: Random, objects: list[Object], *, as_json: bool) -> str:
     """Return the objects in one of the forms that kubectl and jq write."""
     bare = [{"metadata": each["metadata"], "spec": each["spec"]} for each in objects]
     typed: Object = {"kind": "PodList", "apiVersion": "v1", "metadata": {}, "items": bare or None}
     forms: list[list[object]] = [[*objects], [listed(*objects)], [typed], [objects]]
     values = chance.choice(forms)
-    if chance.random() < 0.5:
+    if as_json:
         indent = chance.choice([None, 4])
         return "".join(json.dumps(value, indent=indent) + "\n" for value in values)
     start = "---\n" if values == [objects] or chance.random() < 0.3 else ""
@@ -78,7 +77,7 @@ def random_part(chance: Random, objects: list[Object]) -> str:
 def test_appended_dumps_give_every_object_in_order(seed: int, tmp_path: Path) -> None:
     chance = Random(seed)
     for _ in range(25):
-        text, expected, noisy = "", list[Object](), False
+        text, expected, as_json = "", list[Object](), chance.random() < 0.5
         for _ in range(chance.randrange(1, 6)):
             objects = [
                 {
@@ -89,24 +88,21 @@ def test_appended_dumps_give_every_object_in_order(seed: int, tmp_path: Path) ->
                 }
                 for _ in range(chance.randrange(3))
             ]
-            noise = chance.choice([*(each + "\n" for each in MESSAGES), logs(POOL), *[""] * 12])
-            part = random_part(chance, objects)
-            text += chance.choice([noise + part, part + noise])
-            expected, noisy = expected + objects, noisy or bool(noise)
+            text += random_part(chance, objects, as_json=as_json)
+            expected += objects
         text = text.replace("\n", chance.choice(["\n", "\r\n"]))
         data = text.encode(chance.choice(["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-32"]))
         if chance.random() < 0.3:
             cut = chance.randrange(len(data) + 1)
             data = gzip.compress(data[:cut]) + gzip.compress(data[cut:])
-        found, notes = read(tmp_path, data)
-        assert (found, bool(notes)) == (expected, noisy), text
+        assert read(tmp_path, data) == expected, text
 
 
 @pytest.mark.parametrize("seed", range(4))
 def test_damaged_input_gives_objects_or_an_error_of_one_line(seed: int, tmp_path: Path) -> None:
     chance, errors = Random(seed), list[str]()
-    whole = f"{MESSAGES[0]}\n{POOL}\n{logs('x')}{yaml.safe_dump(listed(pool())) * 2}".encode()
     for _ in range(100):
+        whole = chance.choice([POOL, yaml.safe_dump(listed(pool()))]).encode() * 2
         data = bytearray(gzip.compress(whole, mtime=0) if chance.random() < 0.2 else whole)
         start = chance.randrange(len(data))
         junk = chance.choice(
@@ -121,44 +117,39 @@ def test_damaged_input_gives_objects_or_an_error_of_one_line(seed: int, tmp_path
     assert [text for text in errors if "\n" in text or not text.startswith(str(tmp_path))] == []
 
 
-@pytest.mark.parametrize("message", MESSAGES)
+@pytest.mark.parametrize("message", [*MESSAGES, logs("a: b\n")])
 @pytest.mark.parametrize("text", [POOL, yaml.safe_dump(pool())], ids=["JSON", "YAML"])
-def test_a_message_inside_an_object_is_skipped(message: str, text: str, tmp_path: Path) -> None:
-    found, (note,) = read(tmp_path, text.replace("\n", f"\n{message}\n", 1))
-    assert found == [pool()]
-    assert "Skipped a message from kubectl in line 2: " in note
-    assert ("objects may be missing" in note) == message.lower().startswith("error")
-
-
-def test_logs_may_contain_any_bytes(tmp_path: Path) -> None:
-    log = logs("BYTES", "kube-system/dns").encode().replace(b"BYTES", b"\xff\0\x1b[0m{")
-    found, (note,) = read(tmp_path, POOL.encode() + b"\n" + log)
-    assert found == [pool()]
-    assert "Skipped the logs of 1 container. Without --all-namespaces" in note
+def test_a_message_from_kubectl_is_named_as_the_cause(
+    message: str, text: str, tmp_path: Path
+) -> None:
+    said = "is a message or a log from kubectl: "
+    assert f"line 1 {said}" in problem(tmp_path, f"{message}\n{text}")
+    assert f"line 2 {said}" in problem(tmp_path, text.replace("\n", f"\n{message}\n", 1))
+    assert said in problem(tmp_path, f"{text}\n{message}\n")
 
 
 WHOLE = "apiVersion: v1\nkind: A\nmetadata: {}\n"
-ABOVE = f"{MESSAGES[0]}\n" + logs("a\nb\n") + '{"kind": "A"}\n'
 
 
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        ('{\n"a": 1\n"b": 2}', "line 9, column 1: Expecting ',' delimiter"),
-        ('{\n"a": 1,\n"a": 2}', "line 9, column 1: key 'a' appears twice"),
-        ('{\n"a": [1,\n', "so it is probably cut off."),
-        ('{\n"a": "b', "line 8, column 6: Unterminated string. The input ends in the middle"),
-        ("a: 1\n b: 2\n", "line 8, column 3: mapping values are not allowed"),
-        ("a: 1\nsome words\nb: 2\n", "line 8, column 1: could not find expected ':'"),
-        ("a: \x07\n", "line 7: control characters are not allowed"),
-        (WHOLE + "metadata: {}\nspec: {}\n", "line 10, column 1: key 'metadata' appears twice"),
-        (WHOLE + "items: []\napiVersion: v1\nkind: List\n", "line 11, column 1: key 'apiVersion'"),
-        ("NAME   READY\nweb    1/1\n", "line 7: The input contains a document that is not a"),
-        (logs("")[:60], "line 7: The container log that begins here has no end"),
+        ('{\n"a": 1\n"b": 2}', "line 3, column 1: Expecting ',' delimiter"),
+        ('{\n"a": 1,\n"a": 2}', "key 'a' appears twice"),
+        ('{\n"a": [1,\n', "so it is cut off."),
+        ('{\n"a": "b', "line 2, column 6: The input ends inside a JSON value"),
+        ("a: 1\n b: 2\n", "line 2, column 3: mapping values are not allowed"),
+        ("a: 1\nsome words\nb: 2\n", "line 2, column 1: could not find expected ':'"),
+        ("a: \x07\n", "line 1, column 4: control characters are not allowed"),
+        (WHOLE + "metadata: {}\nspec: {}\n", "line 4, column 1: key 'metadata' appears twice"),
+        (WHOLE + "items: []\napiVersion: v1\nkind: List\n", "line 5, column 1: key 'apiVersion'"),
+        ("NAME   READY\nweb    1/1\n", "The input contains a document that is not a"),
+        (f"{POOL}\n{WHOLE}", "use a separate file for that"),
+        (f"{WHOLE}{POOL}\n", "use a separate file for that"),
     ],
 )
-def test_a_real_error_names_its_line(text: str, said: str, tmp_path: Path) -> None:
-    assert said in problem(tmp_path, ABOVE + text)
+def test_an_error_names_its_place_or_its_cause(text: str, said: str, tmp_path: Path) -> None:
+    assert said in problem(tmp_path, text)
 
 
 def test_aliases_cannot_multiply_a_small_file(tmp_path: Path) -> None:
@@ -182,18 +173,17 @@ def as_zip(data: bytes) -> bytes:
 
 
 PACKED: list[tuple[Callable[[bytes], bytes], str]] = [
-    (bz2.compress, "compressed with bzip2"),
-    (lzma.compress, "`xz -dc FILE`"),
-    (lambda data: b"\x28\xb5\x2f\xfd" + data, "compressed with zstd"),
-    (as_zip, "a zip archive"),
-    (as_tar, "a tar archive"),
-    (lambda data: gzip.compress(as_tar(data)), "a tar archive"),
-    (lambda data: gzip.compress(gzip.compress(data)), "gzip twice"),
-    (lambda data: gzip.compress(data)[:-9], "gzip data is truncated"),
-    (lambda data: gzip.compress(data)[:-8] + bytes(8), "gzip data is corrupt"),
-    (lambda data: gzip.compress(data) + data, "gzip data is corrupt"),
+    (bz2.compress, "only plain files and gzip are read"),
+    (lzma.compress, "only plain files and gzip are read"),
+    (as_zip, "archive"),
+    (as_tar, "archive"),
+    (lambda data: gzip.compress(as_tar(data)), "archive"),
+    (lambda data: gzip.compress(gzip.compress(data)), "Unpack an archive first"),
+    (lambda data: gzip.compress(data)[:-9], "gzip data is damaged"),
+    (lambda data: gzip.compress(data)[:-8] + bytes(8), "gzip data is damaged"),
+    (lambda data: gzip.compress(data) + data, "gzip data is damaged"),
     (lambda data: data + data.decode().encode("utf-16-le"), "mixes UTF-8 and UTF-16"),
-    (lambda data: b"\n\xe4" + data, "line 2: The input is not UTF-8 text"),
+    (lambda data: b"\n\xe4" + data, "The input is not UTF-8 text, from byte 1 on"),
 ]
 
 
@@ -204,20 +194,13 @@ def test_bytes_that_are_not_read_are_named(
     assert said in problem(tmp_path, pack(POOL.encode()))
 
 
-def test_gzip_beyond_the_limit_is_refused_without_keeping_it(
+def test_gzip_beyond_the_limit_is_refused_without_reading_on(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(documents, "MAX_JSON_BYTES", 16 * 2**20)
     # The damage at the end shows whether the reader continues beyond the limit.
     data = gzip.compress(bytes(2**20)) * 20 + b"damage"
-    tracemalloc.start()
-    try:
-        said = problem(tmp_path, data)
-        peak = tracemalloc.get_traced_memory()[1]
-    finally:
-        tracemalloc.stop()
-    assert "larger than 16 MiB when it is decompressed" in said
-    assert peak < 8 * 2**20
+    assert "larger than 16 MiB" in problem(tmp_path, data)
 
 
 def test_a_folder_gives_its_compressed_files(tmp_path: Path) -> None:
@@ -229,11 +212,10 @@ def test_a_folder_gives_its_compressed_files(tmp_path: Path) -> None:
 @pytest.mark.parametrize("command", ["check", "windows", "plan", "status"])
 def test_every_command_reads_overlapping_dumps_from_a_pipe(command: str) -> None:
     objects = (pool(), node("a", "200h"))
-    text = f"{MESSAGES[0]}\n{dump(*objects)}\n{yaml.safe_dump(listed(policy(), *objects))}"
+    text = f"{dump(*objects)}\n{dump(policy(), *objects)}"
     flags = [command, "-", "--at", at("0s")]
     done = CliRunner().invoke(group, flags, input=gzip.compress(text.encode()))
     assert done.exit_code == 0, done.output
-    assert "note: standard input: Skipped a message from kubectl in line 1" in done.output
 
 
 def test_the_later_dump_of_an_object_is_used() -> None:

@@ -3,12 +3,11 @@
 import pytest
 import yaml
 
-from noderotation.inputs.file_text import whole_if_possible
-from noderotation.inputs.kubectl_yaml import load_documents
+from noderotation.inputs.kubectl_yaml import load_documents, whole_if_possible
 
 
 def read(text: str) -> object:
-    ((_, value),) = load_documents(text)
+    (value,) = load_documents(text)
     return value
 
 
