@@ -5,7 +5,8 @@ A parser raises ValueError with a message that is printed after the name of the 
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 from types import MappingProxyType
@@ -22,17 +23,16 @@ WRITE_DEADLINE_MARGIN: Final = timedelta(seconds=2)
 A write sent in this period might take effect after the next sync has started.
 """
 MAX_BODY_LIMIT: Final = 2**31 - 1
-MAX_THREADS: Final = 256
-MAX_RECORDS: Final = 50_000
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 METRICS_PORT: Final = 8080
 """The default port of the eviction server's metrics and health endpoints."""
 
-_DNS_LABEL: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
-_IMAGE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/@-]*")
+DNS_LABEL: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+IMAGE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/@-]*")
 _ANNOTATION_KEY: Final = re.compile(
     r"([a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?"
 )
+OPTIONAL_KEY: Final = re.compile(f"({_ANNOTATION_KEY.pattern})?")
 _LABEL_VALUE: Final = re.compile(r"([A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?")
 _RESERVED_DOMAINS: Final = ("noderotation.io", "karpenter.sh", "metacontroller.k8s.io")
 """The domains of the labels and annotations that control how a placeholder Pod is treated."""
@@ -52,33 +52,39 @@ def parse_path(text: str) -> Path | None:
     return Path(text) if text else None
 
 
-def _parse_matching(pattern: re.Pattern[str], meaning: str, text: str) -> str:
-    if not pattern.fullmatch(text):
-        raise ValueError(f"must be {meaning}")
-    return text
+def matching(pattern: re.Pattern[str], meaning: str) -> Callable[[str], str]:
+    """Return a parser for a text that matches the pattern."""
+
+    def parse(text: str) -> str:
+        if not pattern.fullmatch(text):
+            raise ValueError(f"must be {meaning}")
+        return text
+
+    return parse
 
 
-def _parse_count(most: int, digits: int, text: str) -> int:
-    if not re.fullmatch("[0-9]+", text) or len(text) > digits or not 1 <= int(text) <= most:
-        raise ValueError(f"must be a whole number from 1 to {most}")
-    return int(text)
+def count(most: int) -> Callable[[str], int]:
+    """Return a parser for a whole number from 1 to ``most``."""
+
+    def parse(text: str) -> int:
+        if not re.fullmatch("[0-9]{1,9}", text) or not 1 <= int(text) <= most:
+            raise ValueError(f"must be a whole number from 1 to {most}")
+        return int(text)
+
+    return parse
 
 
-def _parse_duration(example: str, text: str) -> timedelta:
-    try:
-        return parse_flag_duration(text)
-    except ValueError:
-        raise ValueError(f"must be a duration, like {example}") from None
+def duration(least: str, most: str) -> Callable[[str], timedelta]:
+    """Return a parser for a duration from ``least`` to ``most``."""
 
+    def parse(text: str) -> timedelta:
+        with suppress(ValueError):
+            span = parse_flag_duration(text)
+            if parse_flag_duration(least) <= span <= parse_flag_duration(most):
+                return span
+        raise ValueError(f"must be a duration from {least} to {most}")
 
-def parse_namespace(text: str) -> str:
-    """Check the name of a namespace."""
-    return _parse_matching(_DNS_LABEL, "the name of a namespace", text)
-
-
-def parse_image(text: str) -> str:
-    """Check the name of a container image."""
-    return _parse_matching(_IMAGE, "the name of an image", text)
+    return parse
 
 
 def parse_bind(text: str) -> tuple[str, ...]:
@@ -113,12 +119,7 @@ def _check_address(text: str) -> None:
 
 def parse_port(text: str) -> int | None:
     """Parse the number of a port, or return None for an empty text."""
-    return _parse_count(2**16 - 1, 5, text) if text else None
-
-
-def parse_threads(text: str) -> int:
-    """Parse the number of threads."""
-    return _parse_count(MAX_THREADS, 3, text)
+    return count(2**16 - 1)(text) if text else None
 
 
 def parse_body_limit(text: str) -> int:
@@ -166,7 +167,7 @@ def _parse_metadata(text: str) -> Mapping[str, str]:
     found: dict[str, str] = {}
     for key, value in _split_pairs(text.strip()):
         domain = key.rpartition("/")[0]
-        valid_domain = not domain or all(map(_DNS_LABEL.fullmatch, domain.split(".")))
+        valid_domain = not domain or all(map(DNS_LABEL.fullmatch, domain.split(".")))
         if not _ANNOTATION_KEY.fullmatch(key) or not valid_domain:
             raise ValueError(
                 f"must have a key like team or example.com/team in place of {key[:80]!r}"
@@ -196,48 +197,6 @@ def _split_pairs(text: str) -> list[tuple[str, object]]:
     if not all(equals for _, equals, _ in parts):
         raise ValueError(problem)
     return [(key.strip(), value.strip()) for key, _, value in parts]
-
-
-def parse_hook_timeout(text: str) -> timedelta:
-    """Parse a duration that leaves time for writes."""
-    timeout = _parse_duration("10s", text)
-    if not WRITE_DEADLINE_MARGIN < timeout <= timedelta(hours=1):
-        raise ValueError("must be longer than 2s and at most 1h")
-    return timeout
-
-
-def parse_rollout_timeout(text: str) -> timedelta:
-    """Parse a duration of at most a day."""
-    timeout = _parse_duration("10m", text)
-    if not timedelta(0) < timeout <= timedelta(days=1):
-        raise ValueError("must be longer than 0s and at most 24h")
-    return timeout
-
-
-def parse_enabled_annotation(text: str) -> str:
-    """Check the key of an annotation, which may be empty."""
-    return text and _parse_matching(_ANNOTATION_KEY, "the key of an annotation", text)
-
-
-def parse_budget_lease(text: str) -> timedelta:
-    """Parse a duration that outlasts the minute between two syncs, and that a cron date can begin."""
-    lease = _parse_duration("7d", text)
-    if not timedelta(minutes=3) <= lease <= timedelta(days=90):
-        raise ValueError("must be at least 3m and at most 90d")
-    return lease
-
-
-def parse_history_max_age(text: str) -> timedelta:
-    """Parse a duration from an hour to ten years."""
-    age = _parse_duration("400d", text)
-    if not timedelta(hours=1) <= age <= timedelta(days=3650):
-        raise ValueError("must be at least 1h and at most 3650d")
-    return age
-
-
-def parse_history_max_records(text: str) -> int:
-    """Parse the number of RotationRecords to keep."""
-    return _parse_count(MAX_RECORDS, 6, text)
 
 
 def parse_prometheus_url(text: str) -> str:

@@ -5,13 +5,13 @@ also check what a regular expression cannot, such as the range of a duration.
 """
 
 import re
-from collections.abc import Callable
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from math import inf
 from typing import Annotated, Final, cast
 
-from pydantic import AfterValidator, BeforeValidator, WithJsonSchema
-from pydantic_core import PydanticCustomError
+from pydantic import AfterValidator, BeforeValidator, GetCoreSchemaHandler, WithJsonSchema
+from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 from hooks.rotation.model.durations import ZERO, parse_duration, parse_timestamp
 from hooks.rotation.model.lane import MAX_LANES
@@ -42,10 +42,6 @@ _HOLD_NAME: Final = "^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$"
 _NOT_BLANK: Final = r"^\s*\S[\s\S]*$"
 _PERCENTAGE: Final = "(100|[1-9][0-9]?)%"
 
-_MIN_POSITIVE_DURATION: Final = timedelta(microseconds=1)
-"""The smallest positive duration that a timedelta can represent."""
-
-
 _LABEL_KEY_REGEX: Final = re.compile(LABEL_KEY)
 _MAX_LABEL_KEY_LENGTH: Final = 317
 """The maximum length of a label key: a prefix of 253 characters, a slash and a name of 63 characters."""
@@ -66,24 +62,38 @@ def _validation_error(kind: str, message: str) -> PydanticCustomError:
     return PydanticCustomError(kind, "{says}", {"says": message})
 
 
-def _pattern_validator(pattern: str, max_length: int, kind: str, message: str) -> BeforeValidator:
-    """Return a validator that accepts only strings that match ``pattern`` and fit within ``max_length``.
+@dataclass(frozen=True, slots=True)
+class _Format:
+    """A string that matches ``pattern`` and fits within ``max_length``, both in Python and in the CRD.
 
-    Any other value raises an error of type ``kind`` with the text ``message``. The validator runs
-    before pydantic's type check. A user who wrote a number therefore sees the expected format, not just
-    that a string is required.
+    The check runs before pydantic's type check. A user who wrote a number therefore sees the expected format
+    in ``message``, and not just that a string is required.
     """
-    regex = re.compile(pattern)
 
-    def check(value: object) -> str:
-        if not isinstance(value, str) or len(value) > max_length or not regex.fullmatch(value):
-            raise _validation_error(kind, message)
-        return value
+    pattern: str
+    max_length: int
+    message: str
+    kind: str = "format"
 
-    return BeforeValidator(check)
+    def __get_pydantic_core_schema__(
+        self, source: object, handler: GetCoreSchemaHandler
+    ) -> CoreSchema:
+        return core_schema.no_info_before_validator_function(self._check, handler(source))
+
+    def __get_pydantic_json_schema__(self, *_: object) -> dict[str, object]:
+        return {"type": "string", "maxLength": self.max_length, "pattern": self.pattern}
+
+    def _check(self, value: object) -> str:
+        if (
+            isinstance(value, str)
+            and len(value) <= self.max_length
+            and re.fullmatch(self.pattern, value)
+        ):
+            return value
+        raise _validation_error(self.kind, self.message)
 
 
-def _duration_validator(minimum: timedelta, message: str) -> Callable[[str], str]:
+def _at_least(minimum: timedelta, message: str) -> AfterValidator:
     """Return a validator that requires a duration string to be at least ``minimum``.
 
     A shorter duration raises an error with the text ``message``. A keyword that the field's pattern allows
@@ -94,12 +104,12 @@ def _duration_validator(minimum: timedelta, message: str) -> Callable[[str], str
         try:
             long_enough = text in {*AGE_KEYWORDS, NO_DEADLINE} or parse_duration(text) >= minimum
         except ValueError:
-            raise _validation_error("size", "must be shorter than 292 years") from None
+            raise _validation_error("format", "must be shorter than 292 years") from None
         if not long_enough:
-            raise _validation_error("size", message)
+            raise _validation_error("format", message)
         return text
 
-    return check
+    return AfterValidator(check)
 
 
 def _validate_time_zone(text: str) -> str:
@@ -110,152 +120,83 @@ def _validate_time_zone(text: str) -> str:
 
 def _validate_timestamp(text: str) -> str:
     if not isinstance(parse_timestamp(text), datetime):
-        raise _validation_error("size", "must be a date and time that exist in the calendar")
+        raise _validation_error("format", "must be a date and time that exist in the calendar")
     return text
-
-
-def _string_schema(pattern: str, max_length: int) -> WithJsonSchema:
-    return WithJsonSchema({"type": "string", "maxLength": max_length, "pattern": pattern})
 
 
 _DURATION_MESSAGE: Final = "must be a duration such as 15m or 1h30m"
 _TIME_ZONE_MESSAGE: Final = "must be an IANA time zone name such as Europe/Berlin"
-_POSITIVE_MESSAGE: Final = "must be a duration greater than zero, such as 15m"
+_DURATION: Final = _Format(DURATION, 64, _DURATION_MESSAGE, "duration")
+_POSITIVE: Final = _at_least(
+    timedelta.resolution, "must be a duration greater than zero, such as 15m"
+)
 LABEL_VALUE_MESSAGE: Final = (
     "must be a label value (at most 63 letters, digits, dashes, underscores or dots, with a letter or"
     " digit at each end)"
 )
 
-PositiveDuration = Annotated[
-    str,
-    _pattern_validator(DURATION, 64, "duration", _DURATION_MESSAGE),
-    AfterValidator(_duration_validator(_MIN_POSITIVE_DURATION, _POSITIVE_MESSAGE)),
-    _string_schema(DURATION, 64),
-]
-"""A Go duration string, such as ``15m``, that is greater than zero."""
-
-NonNegativeDuration = Annotated[
-    str,
-    _pattern_validator(DURATION, 64, "duration_or_zero", _DURATION_MESSAGE),
-    AfterValidator(_duration_validator(ZERO, "must be 0s or longer")),
-    _string_schema(DURATION, 64),
-]
-"""A Go duration string, such as ``15m``, that is zero or greater."""
-
+PositiveDuration = Annotated[str, _DURATION, _POSITIVE]
+NonNegativeDuration = Annotated[str, _DURATION, _at_least(ZERO, "must be 0s or longer")]
 Deadline = Annotated[
-    str,
-    _pattern_validator(DEADLINE, 64, "duration", 'must be "Never" or a duration such as 120h'),
-    AfterValidator(_duration_validator(_MIN_POSITIVE_DURATION, _POSITIVE_MESSAGE)),
-    _string_schema(DEADLINE, 64),
+    str, _Format(DEADLINE, 64, 'must be "Never" or a duration such as 120h', "duration"), _POSITIVE
 ]
-"""The value of ``spec.drift.deadline``: ``Never``, or a Go duration that is greater than zero."""
-
 AgeThreshold = Annotated[
     str,
-    _pattern_validator(
-        AGE_THRESHOLD, 64, "age", 'must be "auto", "calendar" or a duration such as 240h'
-    ),
-    AfterValidator(_duration_validator(timedelta.min, "must be a duration")),
-    _string_schema(AGE_THRESHOLD, 64),
+    _Format(AGE_THRESHOLD, 64, 'must be "auto", "calendar" or a duration such as 240h', "duration"),
+    _at_least(timedelta.min, "must be a duration"),
 ]
-"""The value of ``spec.ageThreshold``: ``auto``, ``calendar`` or a Go duration.
-
-The CRD rejects a zero or negative duration. This type accepts one, and a later check reports it.
-"""
+"""The CRD rejects a zero or negative duration. This type accepts one, and a later check reports it."""
 
 WindowStart = Annotated[
-    str,
-    _pattern_validator(
-        WINDOW_START, 16, "clock", 'must be a quoted HH:MM time from "00:00" to "23:59"'
-    ),
-    _string_schema(WINDOW_START, 16),
+    str, _Format(WINDOW_START, 16, 'must be a quoted HH:MM time from "00:00" to "23:59"')
 ]
-"""The local time of day, as HH:MM, at which a maintenance window opens."""
-
 WindowEnd = Annotated[
-    str,
-    _pattern_validator(
-        WINDOW_END, 16, "clock", 'must be a quoted HH:MM time from "00:00" to "24:00"'
-    ),
-    _string_schema(WINDOW_END, 16),
+    str, _Format(WINDOW_END, 16, 'must be a quoted HH:MM time from "00:00" to "24:00"')
 ]
-"""The local time of day, as HH:MM, at which a maintenance window closes.
-
-Both 00:00 and 24:00 mean the first midnight after the window opens.
-"""
+"""Both 00:00 and 24:00 mean the first midnight after the window opens."""
 
 TimeZoneName = Annotated[
-    str,
-    _pattern_validator(TIME_ZONE, 64, "zone", _TIME_ZONE_MESSAGE),
-    AfterValidator(_validate_time_zone),
-    _string_schema(TIME_ZONE, 64),
+    str, _Format(TIME_ZONE, 64, _TIME_ZONE_MESSAGE, "zone"), AfterValidator(_validate_time_zone)
 ]
-"""The name of a time zone in the IANA database, such as ``Europe/Berlin``."""
-
 TimestampString = Annotated[
     str,
-    _pattern_validator(
-        TIMESTAMP, 35, "instant", "must be an RFC 3339 time such as 2026-12-24T00:00:00Z"
-    ),
+    _Format(TIMESTAMP, 35, "must be an RFC 3339 time such as 2026-12-24T00:00:00Z"),
     AfterValidator(_validate_timestamp),
     WithJsonSchema(
         {"type": "string", "format": "date-time", "maxLength": 35, "pattern": TIMESTAMP}
     ),
 ]
-"""An RFC 3339 timestamp, which must end in ``Z`` or a UTC offset."""
-
 LabelKey = Annotated[
     str,
-    _pattern_validator(
+    _Format(
         LABEL_KEY,
         _MAX_LABEL_KEY_LENGTH,
-        "label",
         "must be a label key such as topology.kubernetes.io/zone",
+        "label",
     ),
-    _string_schema(LABEL_KEY, _MAX_LABEL_KEY_LENGTH),
 ]
-"""A Kubernetes label key."""
-
-LabelValue = Annotated[
-    str,
-    _pattern_validator(LABEL_VALUE, 63, "label", LABEL_VALUE_MESSAGE),
-    _string_schema(LABEL_VALUE, 63),
-]
-"""A Kubernetes label value, which may be empty."""
-
+LabelValue = Annotated[str, _Format(LABEL_VALUE, 63, LABEL_VALUE_MESSAGE, "label")]
 SecretName = Annotated[
-    str,
-    _pattern_validator(
-        OBJECT_NAME, 253, "name", "must be the name of a Secret, such as registry-credentials"
-    ),
-    _string_schema(OBJECT_NAME, 253),
+    str, _Format(OBJECT_NAME, 253, "must be the name of a Secret, such as registry-credentials")
 ]
-"""The name of a Secret, without a namespace."""
-
-
 HoldName = Annotated[
     str,
-    _pattern_validator(
+    _Format(
         _HOLD_NAME,
         63,
-        "name",
         "must be a name of at most 63 letters, digits, '-', '_' and '.', such as critical-alerts",
     ),
-    _string_schema(_HOLD_NAME, 63),
 ]
-"""The name of a query in ``safety.holdWhile``."""
-
 PromQL = Annotated[
     str,
-    _pattern_validator(
+    _Format(
         _NOT_BLANK,
         4096,
-        "query",
         "must be a PromQL query of at most 4,096 characters, such as up == 0",
+        "query",
     ),
-    _string_schema(_NOT_BLANK, 4096),
 ]
-"""A query in ``safety.holdWhile``. Only Prometheus can tell whether it is valid."""
+"""Only Prometheus can tell whether a query is valid."""
 
 
 def _number_or_percentage(most: float, numbers: str, advice: str = "") -> BeforeValidator:
@@ -265,7 +206,7 @@ def _number_or_percentage(most: float, numbers: str, advice: str = "") -> Before
         is_number = type(value) is int and 1 <= value <= most
         if not is_number and not (isinstance(value, str) and re.fullmatch(_PERCENTAGE, value)):
             message = f'must be {numbers}, without quotes, or a percentage from "1%" to "100%"'
-            raise _validation_error("size", message + advice)
+            raise _validation_error("format", message + advice)
         return cast("int | str", value)
 
     return BeforeValidator(validate)

@@ -34,7 +34,7 @@ POLL_INTERVAL: Final = 60.0
 Clients keep their connections open for days, so new connections alone would reveal a change too late.
 """
 
-_VARIABLES: Final = {option.field: option.variable for option in OPTIONS}
+_VARIABLES: Final = {option.field: option.variable for option in OPTIONS.values()}
 _CERT_ENV, _KEY_ENV, _CLIENT_CA_ENV = (
     _VARIABLES[field] for field in ("tls_cert_file", "tls_key_file", "client_ca_file")
 )

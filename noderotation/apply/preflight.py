@@ -47,7 +47,7 @@ def _suspension(installation: Installation, proposal: Proposal) -> Outcome | Non
     # The suggestion allows for a suspension that it has seen in the status of a policy.
     if proposal.suggestion.cluster.fleet.suspended:
         return None
-    option = next(each for each in settings.OPTIONS if each.variable == SUSPEND_SETTING)
+    option = settings.OPTIONS["suspend"]
     if installation.require_hook_server().setting(option).lower() != names.TRUE:
         return None
     return failed(

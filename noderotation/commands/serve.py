@@ -23,7 +23,7 @@ from hooks.cluster.preflight import connection_error_of
 from hooks.server.certificates import CertificateError, Certificates, certificate_files
 from hooks.server.listening import ListenError
 from hooks.server.process import run
-from hooks.settings import Only, Option, Settings, SettingsError, options_of, read_settings
+from hooks.settings import OPTIONS, Only, Option, Settings, SettingsError, options_of, read_settings
 from hooks.telemetry.log import configure
 from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster, resume_rotations
 from noderotation.console import InputError
@@ -31,8 +31,8 @@ from noderotation.console import InputError
 
 def setting_flags[Command: Callable[..., Any]](command: Command) -> Command:
     """Add a flag for each server setting to a click command. A flag overrides its environment variable."""
-    option_pairs = zip(options_of(None), options_of(Only.EVICTION), strict=True)
-    for option, eviction in reversed(list(option_pairs)):
+    for option in reversed(list(OPTIONS.values())):
+        eviction = options_of(Only.EVICTION)[option.field]
         variable = f"You can also use the environment variable {option.variable}."
         sentences = (option.meaning, _describe_defaults(option, eviction), variable)
         command = click.option(
@@ -96,7 +96,7 @@ def command(only: str | None, **flag_values: str | None) -> None:
 
 def _load_settings(flag_values: dict[str, str | None], only: Only | None) -> Settings:
     """Return the settings from the flags and the environment, or raise UsageError if any are invalid."""
-    flags = {option.variable: flag_values[option.field] for option in options_of(only)}
+    flags = {option.variable: flag_values[option.field] for option in OPTIONS.values()}
     try:
         return read_settings(
             os.environ | {name: text for name, text in flags.items() if text}, only

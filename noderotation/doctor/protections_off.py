@@ -28,7 +28,6 @@ _ADMISSION_POLICIES: Final = (
     "noderotation-pod-deletions",
     "noderotation-updates",
 )
-_OPTIONS: Final = {option.field: option for option in settings.OPTIONS}
 
 
 def check_protections_off(installation: Installation) -> list[Result]:
@@ -100,9 +99,9 @@ def _graceful_drain(installation: Installation) -> Outcome | None:
     if server is None:
         return None
     off = {}
-    if server.setting(_OPTIONS["protect_last_replica"]) != names.TRUE:
+    if server.setting(settings.OPTIONS["protect_last_replica"]) != names.TRUE:
         off["drain.protectLastReplica=true"] = NO_LAST_REPLICA.sentence
-    if key := server.setting(_OPTIONS["enabled_annotation"]):
+    if key := server.setting(settings.OPTIONS["enabled_annotation"]):
         off["drain.enabledAnnotation="] = (
             f"The graceful drain is off for every Deployment without the annotation {key}."
         )

@@ -5,7 +5,6 @@ from typing import Final
 
 import click
 
-from hooks.protocol.manifests.suggestions import as_sentence, time_of_day_hint
 from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.policy.windows import format_clock
 from noderotation.flags.shared import combined, grouped
@@ -27,8 +26,7 @@ def _parse_days(text: str) -> frozenset[int]:
 def _parse_clock(text: str) -> int:
     match = _CLOCK.fullmatch(text)
     if match is None:
-        hint = as_sentence(time_of_day_hint(text) or "write HH:MM, for example 02:00")
-        raise ValueError(f"{text[:64]!r} is not a time of day{hint}.")
+        raise ValueError(f"{text[:64]!r} is not a time of day. Write HH:MM, for example 02:00.")
     return int(match[1]) * 60 + int(match[2])
 
 

@@ -56,21 +56,16 @@ noderotation's custom error types are not listed, because they carry their own m
 _SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
     {
         "string_type": suggestions.string_hint,
-        "bool_type": suggestions.boolean_hint,
-        "int_type": suggestions.integer_hint,
+        "bool_type": suggestions.unquoted_hint,
+        "int_type": suggestions.unquoted_hint,
         "list_type": suggestions.list_hint,
         "greater_than_equal": suggestions.no_hint,
         "less_than_equal": suggestions.no_hint,
         "dict_type": suggestions.no_hint,
         "model_type": suggestions.no_hint,
-        "size": suggestions.no_hint,
-        "name": suggestions.no_hint,
-        "clock": suggestions.time_of_day_hint,
+        "format": suggestions.no_hint,
         "duration": suggestions.duration_hint,
-        "duration_or_zero": suggestions.duration_or_zero_hint,
-        "age": suggestions.age_threshold_hint,
         "zone": suggestions.time_zone_hint,
-        "instant": suggestions.timestamp_hint,
     }
 )
 """The function that suggests a corrected value, for each pydantic error type.
@@ -184,8 +179,7 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
         return f"{message}, but has {len(value)} characters"
     if detail["type"] == "label":
         return _invalid_label_message(message, value)
-    is_end = (detail["type"], name) == ("instant", "end")
-    suggest = suggestions.end_hint if is_end else _SUGGESTERS.get(detail["type"])
+    suggest = _SUGGESTERS.get(detail["type"])
     return message if suggest is None else invalid_value_message(message, value, suggest(value))
 
 

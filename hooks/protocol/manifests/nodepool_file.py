@@ -6,7 +6,7 @@ wrong path. :mod:`hooks.protocol.karpenter` then parses the result and applies t
 """
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import takewhile
 from types import MappingProxyType
@@ -37,23 +37,11 @@ Json = dict[str, Any]
 _INVALID: Final = ObjectCode.NODEPOOL_INVALID
 _TEMPLATE_SPEC: Final = ("spec", "template", "spec")
 _DURATION: Final = "([0-9]+[smh])+"
-_DURATION_FIELDS: Final[Mapping[str, tuple[re.Pattern[str], str, Callable[[object], str]]]] = (
-    MappingProxyType(
-        {
-            "expireAfter": (
-                re.compile(f"{_DURATION}|Never"),
-                "must be Never or a duration such as 336h",
-                lambda found: suggestions.duration_or_keyword_hint(found, "Never"),
-            ),
-            "terminationGracePeriod": (
-                re.compile(_DURATION),
-                "must be a duration such as 1h",
-                suggestions.duration_hint,
-            ),
-        }
-    )
-)
-"""The duration fields of a NodePool's template, each with its pattern, error message and hint function.
+_DURATION_FIELDS: Final = {
+    "expireAfter": (re.compile(f"{_DURATION}|Never"), "must be Never or a duration such as 336h"),
+    "terminationGracePeriod": (re.compile(_DURATION), "must be a duration such as 1h"),
+}
+"""The duration fields of a NodePool's template, each with its pattern and error message.
 
 The patterns are those of Karpenter's CRD, which accepts only a subset of Go durations.
 """
@@ -181,14 +169,14 @@ def _check_durations(value: Json) -> Iterator[Finding]:
     be parsed as a duration.
     """
     spec = _dict_at(value, *_TEMPLATE_SPEC)
-    for name, (pattern, message, suggest) in _DURATION_FIELDS.items():
+    for name, (pattern, message) in _DURATION_FIELDS.items():
         text = spec.get(name)
         if text is None or (isinstance(text, str) and pattern.fullmatch(text)):
             continue
         # The parentheses stop hooks.protocol.karpenter from accepting the duration. Deleting the field
         # instead would apply the default duration, which the author may not intend.
         spec[name] = f"({suggestions.format_value(text)})"
-        advice = invalid_value_message(message, text, suggest(text))
+        advice = invalid_value_message(message, text, suggestions.duration_hint(text))
         yield field_finding(_INVALID, (*_TEMPLATE_SPEC, name), advice)
 
 

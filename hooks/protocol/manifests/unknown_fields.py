@@ -42,7 +42,7 @@ def misplaced_field_advice(name: str, place: str, fields: Fields) -> str:
     ]
     if valid_paths:
         return f"is in the wrong place. Move the field to {' or '.join(valid_paths)}"
-    hint = suggestions.field_name_hint(name, fields.get(place, ()))
+    hint = suggestions.choice_hint(name, fields.get(place, ()))
     return f"is not a known field{suggestions.as_sentence(hint)} instead" if hint else ""
 
 

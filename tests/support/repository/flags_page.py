@@ -13,7 +13,7 @@ from noderotation.commands.main import COMMANDS, group
 _INTRODUCTION = """\
 # Flags and settings
 
-<!-- `make reference` generates this page. To change it, edit the commands' help, or OPTIONS in
+<!-- `make reference` generates this page. To change it, edit the commands' help, or Settings in
 hooks/settings.py. -->
 
 This page has what `noderotation COMMAND --help` prints.
@@ -45,7 +45,7 @@ def generate() -> str:
         parts += [f"## `{name}`\n", _description(name)]
         if own := [row for row in rows if row not in shared]:
             parts.append(table(("Flag", "Effect"), own))
-    settings = map(_setting, OPTIONS, options_of(Only.EVICTION), strict=True)
+    settings = map(_setting, OPTIONS.values(), options_of(Only.EVICTION).values(), strict=True)
     return "\n".join([*parts, _SETTINGS, table(("Variable", "Default", "Meaning"), settings)])
 
 
@@ -70,7 +70,7 @@ def _description(name: str) -> str:
 def _flags_of(name: str) -> list[tuple[str, str]]:
     context = _context(name)
     of_settings = {
-        f"--{each.variable.split('_', 1)[1].lower().replace('_', '-')}" for each in OPTIONS
+        f"--{each.variable.split('_', 1)[1].lower().replace('_', '-')}" for each in OPTIONS.values()
     }
     rows = []
     for option in context.command.params:

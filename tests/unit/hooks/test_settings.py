@@ -133,16 +133,16 @@ def test_a_setting_is_read(name: str, text: str, expected: Settings) -> None:
         ),
         ("LOG_LEVEL", ["loud", "critical"], "must be one of debug, info, warning, error"),
         ("PLACEHOLDER_IMAGE", ["two words", "/pause"], "must be the name of an image"),
-        ("HOOK_TIMEOUT", ["10", "ten", "10 s"], "must be a duration, like 10s"),
+        ("HOOK_TIMEOUT", ["10", "ten", "10 s"], "must be a duration from 2001ms to 1h"),
         (
             "HOOK_TIMEOUT",
             ["2s", "0s", "-10s", "61m"],
-            "must be longer than 2s and at most 1h",
+            "must be a duration from 2001ms to 1h",
         ),
         ("PROTECT_LAST_REPLICA", ["yes", "True"], "must be true or false"),
         ("SUSPEND", ["yes", "True", "1"], "must be true or false"),
-        ("ROLLOUT_TIMEOUT", ["10", "soon"], "must be a duration, like 10m"),
-        ("ROLLOUT_TIMEOUT", ["0s", "-1m", "25h"], "must be longer than 0s and at most 24h"),
+        ("ROLLOUT_TIMEOUT", ["10", "soon"], "must be a duration from 1ms to 24h"),
+        ("ROLLOUT_TIMEOUT", ["0s", "-1m", "25h"], "must be a duration from 1ms to 24h"),
         (
             "ENABLED_ANNOTATION",
             ["a b", "/a", "a/", "a/b/c", "A.example.com/a", "-a", "a" * 64],
@@ -174,7 +174,7 @@ def test_the_eviction_server_needs_a_certificate_and_a_token() -> None:
     assert read_settings(TOKEN | TLS, Only.EVICTION) == EVICTION
     with pytest.raises(SettingsError) as caught:
         read_settings(TOKEN, Only.EVICTION)
-    meanings = {option.variable: option.meaning for option in OPTIONS}
+    meanings = {option.variable: option.meaning for option in OPTIONS.values()}
     assert caught.value.problems == tuple(
         f"{name} is required but not set. {meanings[name]}" for name in TLS
     )

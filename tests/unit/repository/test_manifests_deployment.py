@@ -67,7 +67,7 @@ def test_the_server_knows_the_timeout_and_reads_the_token_of_the_controller() ->
 
 @EITHER
 def test_serve_understands_its_environment(name: str) -> None:
-    assert environment(name).keys() <= {option.variable for option in OPTIONS}
+    assert environment(name).keys() <= {option.variable for option in OPTIONS.values()}
     assert settings(name).namespace == SYSTEM
     assert not settings(name).suspend
 
@@ -101,7 +101,7 @@ def test_the_last_replica_is_protected_and_an_older_config_map_may_lack_the_key(
 
 def test_what_they_agree_on_is_the_default_of_serve() -> None:
     shared = the("ConfigMap", SYSTEM, "noderotation-drain")["data"]
-    defaults = {option.variable: option.default for option in OPTIONS}
+    defaults = {option.variable: option.default for option in OPTIONS.values()}
     assert {variable: shared[key] for variable, key in SHARED.items()} == {
         variable: defaults[variable] for variable in SHARED
     }
@@ -119,7 +119,9 @@ def test_the_webhook_reads_its_certificate_in_a_folder_that_follows_the_secret()
 
 
 def test_the_placeholder_image_is_the_default_of_serve() -> None:
-    (default,) = [option.default for option in OPTIONS if option.field == "placeholder_image"]
+    (default,) = [
+        option.default for option in OPTIONS.values() if option.field == "placeholder_image"
+    ]
     (pinned,) = [
         f"{image['name']}:{image['newTag']}"
         for image in kustomization(MANIFESTS / "images")["images"]

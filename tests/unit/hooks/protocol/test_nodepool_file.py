@@ -101,13 +101,13 @@ def test_an_opt_out_must_be_a_text() -> None:
 @pytest.mark.parametrize(
     ("text", "ending"),
     [
-        (336, "but is 336. Add a unit, for example 336h, 336m or 336s"),
-        ("336", "but is '336'. Add a unit, for example 336h, 336m or 336s"),
+        (336, "but is 336"),
+        ("336", "but is '336'"),
         ("14d", "but is '14d'. Write 336h"),
         ("two weeks", "but is 'two weeks'"),
         ("1.5h", "but is '1.5h'. Write 1h30m"),
-        ("never", "but is 'never'. Write Never"),
-        (0, "but is 0"),
+        ("never", "but is 'never'"),
+        (0, "but is 0. Write 0s"),
         (["336h"], "but is a list"),
     ],
 )
@@ -175,10 +175,14 @@ def test_everything_that_is_wrong_is_told_at_once() -> None:
         (
             "fatal",
             f"{SPEC}.expireAfter",
-            "must be Never or a duration such as 336h, but is 5. Add a unit, for example 5h, 5m or 5s.",
+            "must be Never or a duration such as 336h, but is 5.",
         ),
         ("fatal", "spec.limits.cpu", "must be a quantity such as 100 or 1.5Gi, but is 'many'."),
-        ("fatal", "spec.replicas", "must be a whole number, but is '3'. Write 3 without quotes."),
+        (
+            "fatal",
+            "spec.replicas",
+            "must be a whole number, but is '3'. Write the value without quotes.",
+        ),
         (
             "fatal",
             f"{SPEC}.requirements[0].values[0]",

@@ -263,7 +263,7 @@ def test_all_problems_are_collected() -> None:
             "Write Europe/Berlin."
         ),
         "spec.maintenanceWindows[1].start": (
-            """must be a quoted HH:MM time from "00:00" to "23:59", but is '2:00'. Write "02:00"."""
+            """must be a quoted HH:MM time from "00:00" to "23:59", but is '2:00'."""
         ),
         "spec.maintenanceWindows[2].days[1]": (
             "must be 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat' or 'Sun', but is 'Monday'. Write Mon."
@@ -277,7 +277,7 @@ def test_all_problems_are_collected() -> None:
         "spec.surge.retryBackoff": "must be a duration such as 15m or 1h30m, but is 'soon'.",
         "spec.surge.maxUnavailable": f"{_ONE_OR_PERCENTAGE}, but is 2.",
         "spec.prePull.failurePolicy": "must be 'Ignore' or 'Fail', but is 'fail'. Write Fail.",
-        "spec.suspend": "must be true or false, but is 'yes'. Write true without quotes.",
+        "spec.suspend": "must be true or false, but is 'yes'. Write the value without quotes.",
         "spec.exclusions[0].end": "is required, but is missing.",
     }
 
@@ -301,7 +301,11 @@ def test_all_problems_are_collected() -> None:
         ("canarySoak", "-1m", "must be 0s or longer, but is '-1m'."),
         ("failureThreshold", 0, "must be at least 1, but is 0."),
         ("failureThreshold", 101, "must be at most 100, but is 101."),
-        ("failureThreshold", "2", "must be a whole number, but is '2'. Write 2 without quotes."),
+        (
+            "failureThreshold",
+            "2",
+            "must be a whole number, but is '2'. Write the value without quotes.",
+        ),
         ("canarySoakTime", "5m", "is not a known field. Write canarySoak instead."),
     ],
 )
@@ -375,9 +379,9 @@ def test_an_empty_selector_of_managed_budgets_differs_from_none() -> None:
 def test_one_is_no_truth_and_nothing_is_no_number() -> None:
     value = policy(surge={"maxUnavailable": True}, prePull={"enabled": 0}, suspend=0)
     assert wrong(value) == {
-        "spec.suspend": "must be true or false, but is 0. Write false.",
+        "spec.suspend": "must be true or false, but is 0.",
         "spec.surge.maxUnavailable": f"{_ONE_OR_PERCENTAGE}, but is true.",
-        "spec.prePull.enabled": "must be true or false, but is 0. Write false.",
+        "spec.prePull.enabled": "must be true or false, but is 0.",
     }
 
 
@@ -462,7 +466,7 @@ def test_a_misspelt_field_beside_the_spec_is_found_with_the_rest() -> None:
     value = policy(suspend=1) | {"Spec": {}, "status": {"observedGeneration": 1}}
     assert wrong(value) == {
         "Spec": "is not a known field. Write spec instead.",
-        "spec.suspend": "must be true or false, but is 1. Write true.",
+        "spec.suspend": "must be true or false, but is 1.",
     }
 
 

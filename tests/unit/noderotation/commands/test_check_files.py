@@ -122,7 +122,7 @@ def test_strict_fails_for_warnings_and_for_nothing_else() -> None:
             "nodePoolSelector: {matchLabels: {spot: yes}}",
             "but is true. Put",
         ),
-        ("02:00", "2:00", "but is '2:00'. Write \"02:00\""),
+        ("02:00", "2:00", "to \"23:59\", but is '2:00'"),
         ("02:00", "\u201c02:00\u201d", "Use straight quotes"),
         ("Europe/Berlin", '"{{ .Values.tz }}"', "Render the template first"),
         ("Europe/Berlin", "Berlin", "but is 'Berlin'. Write Europe/Berlin"),

@@ -51,7 +51,9 @@ def test_every_flag_of_a_command_is_described(name: str) -> None:
 
 def test_every_setting_of_the_servers_is_described() -> None:
     text = section(FLAGS, "Server settings")
-    assert [each.variable for each in OPTIONS if f"| `{each.variable}` |" not in text] == []
+    assert [
+        each.variable for each in OPTIONS.values() if f"| `{each.variable}` |" not in text
+    ] == []
     assert "| `NODEROTATION_BIND` | `:8080`, or `:8443,:8080` with `--only eviction` |" in text
 
 

@@ -18,7 +18,7 @@ FOR_DEVELOPERS = {"benchmarks", "development", "tests"}
 def test_every_variable_that_the_docs_name_is_one_of_serve() -> None:
     texts = [text for path, text in PAGES.items() if FOR_DEVELOPERS.isdisjoint(path.parts)]
     named = {name for text in texts for name in re.findall(r"\bNODEROTATION_[A-Z_]*[A-Z]", text)}
-    assert named <= {option.variable for option in OPTIONS}
+    assert named <= {option.variable for option in OPTIONS.values()}
 
 
 @pytest.mark.parametrize("page", PAGES, ids=str)
