@@ -12,14 +12,14 @@ from hooks.cluster.responses import Json
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
-from noderotation.doctor import required_permissions as required
 from noderotation.doctor.installation import Installation
-from noderotation.doctor.required_permissions import Permission
+from noderotation.doctor.required_permissions import OPTIONAL, Permission, granted
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 from noderotation.forecast.parts_off import NO_EVICTIONS, NO_POD_PATCHES, NO_POOL_PATCHES
 from noderotation.forecast.protections import TurnedOff
 
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
+_OF_DRAIN: Final = "manifests/drain/rbac.yaml"
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,6 @@ class Declinable:
     """A permission of the hook server that the user can decline."""
 
     off: TurnedOff
-    needed: tuple[Permission, ...]
     value: str
     """The chart value that grants the permission."""
     file: str
@@ -35,10 +34,14 @@ class Declinable:
     setting: str
     """What a policy has to write if the permission is declined."""
 
+    @property
+    def needed(self) -> tuple[Permission, ...]:
+        """The permissions that the file grants."""
+        return granted(self.file)
+
 
 EVICTIONS: Final = Declinable(
     NO_EVICTIONS,
-    required.HOOK_SERVER_FOR_MOVES,
     "moveFirst.enabled=true",
     "manifests/permissions/move-first.yaml",
     lambda policy: policy.move_first,
@@ -46,7 +49,6 @@ EVICTIONS: Final = Declinable(
 )
 POOL_PATCHES: Final = Declinable(
     NO_POOL_PATCHES,
-    required.HOOK_SERVER_FOR_BUDGETS,
     "manageBudgets.enabled=true",
     "manifests/permissions/manage-budgets.yaml",
     lambda policy: policy.manage_budgets,
@@ -54,7 +56,6 @@ POOL_PATCHES: Final = Declinable(
 )
 POD_PATCHES: Final = Declinable(
     NO_POD_PATCHES,
-    required.HOOK_SERVER_FOR_DETACH,
     "detachPods.enabled=true",
     "manifests/permissions/detach-pods.yaml",
     lambda policy: policy.safety.detaches,
@@ -65,13 +66,15 @@ DECLINABLE: Final = (EVICTIONS, POOL_PATCHES, POD_PATCHES)
 
 def check_hook_server(installation: Installation, *, policies: Sequence[Policy] = ()) -> Outcome:
     """Review the hook server's permissions, also for ``policies`` that are not stored yet."""
-    needed, files = required.HOOK_SERVER, "manifests/hooks/rbac.yaml"
+    files = ["manifests/hooks/rbac.yaml"]
     if installation.has_graceful_drain:
-        needed += required.HOOK_SERVER_FOR_DRAIN
-        files += " and manifests/drain/rbac.yaml"
+        files.append(_OF_DRAIN)
+    needed = [each for file in files for each in granted(file, names.HOOK_SERVER)]
     policies = (*policies, *valid_policies(installation))
     used = [part for part in DECLINABLE if any(map(part.is_used_by, policies))]
-    return _review(installation, installation.require_hook_server().user, needed, files, used)
+    return _review(
+        installation, installation.require_hook_server().user, needed, " and ".join(files), used
+    )
 
 
 def advice_to_grant(installation: Installation, *parts: Declinable) -> str:
@@ -106,19 +109,19 @@ def _eviction_server(installation: Installation) -> Outcome | None:
     if installation.eviction_server is None:
         raise CannotCheck(f"The Deployment {names.EVICTION_SERVER} does not exist.")
     user = installation.eviction_server.user
-    return _review(installation, user, required.EVICTION_SERVER, "manifests/drain/rbac.yaml")
+    return _review(installation, user, granted(_OF_DRAIN, names.EVICTION_SERVER), _OF_DRAIN)
 
 
 def _metacontroller(installation: Installation) -> Outcome:
-    needed = required.METACONTROLLER
-    if installation.has_graceful_drain:
-        needed += required.METACONTROLLER_FOR_DRAIN
     files = "manifests/overlays/metacontroller-rights"
+    needed = granted(f"{files}/rotation.yaml")
+    if installation.has_graceful_drain:
+        needed += granted(f"{files}/drain.yaml")
     if installation.runs_metacontroller:
-        needed += required.OWN_METACONTROLLER
         files = "manifests/overlays/own-metacontroller"
+        needed += granted(f"{files}/lease.yaml")
     else:
-        needed += required.SHARED_METACONTROLLER
+        needed += granted(f"{files}/shared.yaml")
     return _review(installation, installation.metacontroller_user, needed, files)
 
 
@@ -145,7 +148,7 @@ def _review(
         choice = f"{grant} To do without that, write {settings} in your policies."
         is_all = missing.keys() <= {one for part in declined for one in part.needed}
         fix = choice if is_all else f"{fix} {choice}"
-    if missing.keys() <= required.OPTIONAL:
+    if missing.keys() <= OPTIONAL:
         return warning(f"{message} Most rotations work without these permissions.", fix, refusal)
     return failed(message, fix, refusal)
 

@@ -8,7 +8,6 @@ from typing import Any, Final
 from hooks import names
 from noderotation.forecast.ownership import HELM, RELEASE_NAMESPACE, manager_of, metadata_map
 
-HOOK_SERVER: Final = "noderotation-hooks"
 ALL_MANIFESTS: Final = "manifests"
 _CHART: Final = "build/chart"
 INSTALL_COMMAND: Final = f"helm install noderotation {_CHART} --namespace kube-system --wait"

@@ -25,7 +25,7 @@ from noderotation.console import InputError
 from noderotation.forecast.inputs import Inputs, Note
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.fleet_index import PodIndex
-from noderotation.forecast.release import HOOK_SERVER, Release, release_of
+from noderotation.forecast.release import Release, release_of
 from noderotation.forecast.snapshot import Snapshot
 from noderotation.inputs.check_inputs import inputs_of
 from noderotation.inputs.documents import Document, Json, mapping_at, parse_document
@@ -123,7 +123,7 @@ class SnapshotBuilder:
         key = str(meta.get("namespace") or ""), name
         if self.drain.add(kind, key, document):
             return
-        if (kind, name) == ("Deployment", HOOK_SERVER):
+        if (kind, name) == ("Deployment", names.HOOK_SERVER):
             self._release = release_of(value)
         if kind in {"Job", "Pod"} and (limit := _run_limit(value)) is not None:
             self._by_kind[f"{kind} limit"][key] = limit

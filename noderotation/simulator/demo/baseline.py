@@ -6,8 +6,6 @@ faults of :mod:`.scenario` are not injected, because steps of a rotation trigger
 
 from typing import Final
 
-from noderotation.simulator.cluster.objects import Obj
-from noderotation.simulator.cluster.store.kinds import NODEPOOLS
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.nodeimages import NodeImages
 from noderotation.simulator.demo.shop import shop_cluster
@@ -15,20 +13,15 @@ from noderotation.simulator.recording import changes_of
 from noderotation.simulator.verdict.history import Change
 
 DEFAULT_BUDGET: Final = "10%"
-"""Karpenter's default NodePool disruption budget. The demo's own budget of 0 would block all drift."""
+"""Karpenter's default NodePool disruption budget."""
 
 
 def run_karpenter_alone(seed: int) -> list[Change]:
     """Return the history of the cluster without noderotation, until the bad image is rolled back."""
-
-    def allow_drift(pool: Obj) -> None:
-        pool["spec"]["disruption"]["budgets"] = [{"nodes": DEFAULT_BUDGET}]
-
     cluster = shop_cluster(seed, manifests.node_pool())
     try:
         cluster.run(lambda: False, schedule.ALL_EXPIRED - schedule.BEGIN)
         images = NodeImages(cluster.store, cluster.at)
-        cluster.store.modify(NODEPOOLS, "", manifests.POOL, allow_drift)
         images.use(manifests.BAD_IMAGE)
         cluster.run(lambda: False, schedule.IMAGE_ROLLBACK - schedule.IMAGE_WINDOW.start)
         images.use(manifests.GOOD_IMAGE)

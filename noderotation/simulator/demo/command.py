@@ -16,13 +16,11 @@ from rich.console import Console
 
 from hooks.telemetry.log import configure
 from noderotation.flags.shared import output_flag
-from noderotation.simulator.demo.defaults import DefaultsDemo
 from noderotation.simulator.demo.historyfile import HistoryFile
 from noderotation.simulator.demo.page import page
 from noderotation.simulator.demo.reportview import show_report
 from noderotation.simulator.demo.run import Demo, Outcome
 from noderotation.simulator.demo.view import Screen, screen
-from noderotation.simulator.demo.withfaults import FaultsDemo
 
 PAGE = Path("noderotation-demo.html")
 _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
@@ -98,8 +96,8 @@ def command(
 
     The demo needs no cluster and does not touch yours. You see a policy with only a selector and
     windows replace twelve nodes, and then bring back the Pods that cannot start on a broken machine
-    image. The scenario "faults" instead begins with the strategy Surge, and injects failures into the
-    rotations. Both end with a comparison to Karpenter without noderotation.
+    image. The scenario "faults" replaces the twelve nodes with the strategy Surge, and injects failures into
+    these rotations. Both end with a comparison to Karpenter without noderotation.
 
     At the end, the demo checks that noderotation followed its safety rules in the simulation, for
     example that rotations started only in maintenance windows. The exit status is 0 if all checks
@@ -114,8 +112,7 @@ def command(
         stack.enter_context(_ended_by_signals())
         console = Console(highlight=False)
         shown = Screen() if output == "json" else screen(console)
-        kind = FaultsDemo if scenario == "faults" else DefaultsDemo
-        demo = kind(seed, shown, pace if output == "text" else 0)
+        demo = Demo(seed, shown, pace if output == "text" else 0, has_faults=scenario == "faults")
         try:
             outcome = _kept(demo, file)
             if output == "json":

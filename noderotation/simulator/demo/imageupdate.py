@@ -1,7 +1,7 @@
 """The second part of the demo, in which an administrator rolls out a bad image and then rolls it back.
 
 Nodes with the bad image become Ready, but the workload Pods on them never do. This module only changes the
-cluster. :mod:`.imageverdict` or :mod:`.moveverdict` judges how noderotation responded.
+cluster. :mod:`.moveverdict` judges how noderotation responded.
 """
 
 from collections.abc import Callable
@@ -21,20 +21,14 @@ if TYPE_CHECKING:
 class ImageUpdate:
     """The administrator's actions. ``say`` receives a sentence for each."""
 
-    def __init__(
-        self, store: ObjectStore, later: Later, say: Callable[[str], None], images: NodeImages
-    ) -> None:
-        """Create the scenario. Nothing happens until :meth:`begin` is called."""
-        self._store = store
-        self._later = later
-        self._say = say
-        self._images = images
-
-    def begin(self) -> None:
+    def __init__(self, store: ObjectStore, later: Later, say: Callable[[str], None]) -> None:
         """Schedule the update and the rollback."""
-        self._later(schedule.IMAGE_WINDOW.start, self._update)
+        self._store = store
+        self._say = say
+        self._images = NodeImages(store, later)
+        later(schedule.IMAGE_WINDOW.start, self._update)
         # The time is fixed, so that a NodePool that is not halted has time to drain a second node.
-        self._later(schedule.IMAGE_ROLLBACK, self._roll_back)
+        later(schedule.IMAGE_ROLLBACK, self._roll_back)
 
     def is_over(self) -> bool:
         """Return whether the bad image is gone and the last rotation is verified, or time is up."""
@@ -47,7 +41,10 @@ class ImageUpdate:
 
     def _update(self) -> None:
         def allow(policy: Obj) -> None:
-            policy["spec"]["maintenanceWindows"].append(manifests.window(schedule.IMAGE_WINDOW))
+            windows = policy["spec"]["maintenanceWindows"]
+            windows.append(manifests.window(schedule.IMAGE_WINDOW))
+            # The scenario `faults` returns to the defaults here.
+            policy["spec"] = manifests.policy()["spec"] | {"maintenanceWindows": windows}
 
         self._say("An administrator adds this window to the policy, to roll out a new node image.")
         self._store.modify(ROTATIONPOLICIES, "", name_of(manifests.policy()), allow)

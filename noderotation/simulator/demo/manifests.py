@@ -94,7 +94,6 @@ def node_pool() -> Obj:
             "disruption": {
                 "consolidationPolicy": "WhenEmpty",
                 "consolidateAfter": "Never",
-                "budgets": [{"nodes": "0"}],
             },
         },
     }
@@ -161,8 +160,6 @@ def surge_policy() -> Obj:
     """Return the RotationPolicy with the strategy Surge, and with estimates for this fast cluster."""
     settings = {
         "strategy": "Surge",
-        # All nodes are hours old when the image is rolled back, so a soak would keep the bad node for a day.
-        "drift": {"soak": "0s"},
         "surge": {"cooldownAfter": "15m", "provisioningEstimate": "2m", "drainEstimate": "3m"},
     }
     minimal = policy(WINDOWS)

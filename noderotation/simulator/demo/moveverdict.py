@@ -1,9 +1,10 @@
 """Judges the last part of each scenario from its history: a Pod that tries the bad image must come back."""
 
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import Any, Final
 
+from hooks import names
 from hooks.rotation.model.reasons import Reason
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.comparison import shop_pods, shop_workloads
@@ -29,8 +30,16 @@ class MoveOutcome:
     """Whether a workload had no Ready Pod at some time."""
     is_back: bool = False
     """Whether all Pods were Ready before the rollback, with one on each Node that had lost one."""
-    return_message: str = ""
-    """The message of the first MoveReturned Event, or empty if there was none."""
+    events: dict[str, str] = field(default_factory=dict)
+    """The first message of each kind of Event since the update."""
+
+    def image_fields(self) -> dict[str, Any]:
+        """Return the member ``badImage`` of the demo's JSON output."""
+        return {
+            "drainedNodeClaims": self.drained,
+            "haltMessage": self.events.get(names.ROTATION_HALTED),
+            "resumed": names.ROTATION_RESUMED in self.events,
+        }
 
     def move_fields(self) -> dict[str, Any]:
         """Return the member ``moveFirst`` of the demo's JSON output."""
@@ -38,24 +47,31 @@ class MoveOutcome:
             "evictedPods": list(self.evicted),
             "drainedNodeClaims": self.drained,
             "mostUnavailablePods": self.most_unavailable_pods,
-            "returnMessage": self.return_message or None,
+            "returnMessage": self.events.get(Reason.MOVE_RETURNED),
         }
 
 
-def move_outcome(case: Case, update: datetime, rollback: datetime) -> MoveOutcome:
-    """Return what happened between an image update and its rollback."""
+def move_outcome(case: Case) -> MoveOutcome:
+    """Return what happened between the image update and its rollback."""
     outcome = MoveOutcome()
     for moment in case.moments():
-        if update <= schedule.BEGIN + timedelta(seconds=moment.change.at) < rollback:
+        at = schedule.BEGIN + timedelta(seconds=moment.change.at)
+        if schedule.IMAGE_WINDOW.start <= at:
+            _note_event(moment, outcome)
+        if schedule.IMAGE_WINDOW.start <= at < schedule.IMAGE_ROLLBACK:
             _note_change(moment, outcome)
             _note_health(moment, outcome)
     return outcome
 
 
+def _note_event(moment: Moment, outcome: MoveOutcome) -> None:
+    if moment.change.kind == "Event":
+        event = moment.change.object
+        outcome.events.setdefault(event.get("reason", ""), event.get("message", ""))
+
+
 def _note_change(moment: Moment, outcome: MoveOutcome) -> None:
     change = moment.change
-    if change.kind == "Event" and change.object.get("reason") == Reason.MOVE_RETURNED:
-        outcome.return_message = outcome.return_message or change.object["message"]
     before = moment.before
     if before is None or is_leaving(before) or not is_leaving(change.object):
         return
@@ -77,31 +93,17 @@ def _note_health(moment: Moment, outcome: MoveOutcome) -> None:
     outcome.is_back = not unavailable and used.issuperset(outcome.evicted.values())
 
 
-def one_pod_came_back(case: Case) -> list[str]:
-    """Check that one Pod tried the bad image and returned, and that no node and no service was lost."""
-    outcome = move_outcome(case, schedule.MOVE_WINDOW.start, schedule.MOVE_ROLLBACK)
-    found = _failures_of_the_return(outcome)
-    if len(outcome.evicted) != 1:
-        found.append(f"{len(outcome.evicted)} Pods tried the bad image, instead of 1")
-    return found
-
-
 def every_pod_came_back(case: Case) -> list[str]:
     """Check that Pods tried the bad image one at a time and returned, and that nothing was lost."""
-    outcome = move_outcome(case, schedule.IMAGE_WINDOW.start, schedule.IMAGE_ROLLBACK)
-    found = _failures_of_the_return(outcome)
+    outcome = move_outcome(case)
+    found = [f"NodeClaim {name} was deleted while the image was bad" for name in outcome.drained]
     if outcome.most_unavailable_pods != 1:
         found.append(f"{outcome.most_unavailable_pods} Pods were unavailable at once, instead of 1")
-    return found
-
-
-def _failures_of_the_return(outcome: MoveOutcome) -> list[str]:
-    found = [f"NodeClaim {name} was deleted while the image was bad" for name in outcome.drained]
     if outcome.has_outage:
         found.append("a workload had no Ready Pod")
     if not outcome.is_back:
         found.append("the Pod was not Ready on its old node before the rollback")
-    if f" {manifests.NAMESPACE}/" not in outcome.return_message:
+    if f" {manifests.NAMESPACE}/" not in outcome.events.get(Reason.MOVE_RETURNED, ""):
         found.append("no MoveReturned Event named a workload")
     return found
 
@@ -113,14 +115,10 @@ _CHECKS: Final[tuple[Check, ...]] = (
     operators_marks_kept,
     forbidden_stay,
     nothing_left,
+    every_pod_came_back,
 )
 
 
-def judge_move(case: Case) -> list[Violation]:
-    """Return the violations in the whole history of the scenario ``faults``."""
-    return violations(case, (*_CHECKS, one_pod_came_back))
-
-
 def judge_way_back(case: Case) -> list[Violation]:
-    """Return the violations in the whole history of the scenario ``defaults``."""
-    return violations(case, (*_CHECKS, every_pod_came_back))
+    """Return the violations in the whole history of the demo."""
+    return violations(case, _CHECKS)

@@ -22,8 +22,6 @@ IMAGE_UPDATE: Final = 0.3 / 60
 """The speed of the demo's second part. It leaves some seconds in which to read why the NodePool halts."""
 VERIFYING: Final = 0.1 / 60
 """The speed at which the second part waits for the canary's Pods, during which nothing is to be seen."""
-MOVE: Final = 0.6 / 60
-"""The speed of the third part's rotation, which lasts only a few minutes."""
 OPEN: Final = 0.03 / 60
 CLOSED: Final = 0.01 / 60
 BEFORE: Final = 1.0 / 1_700_000
@@ -86,8 +84,6 @@ class Pacer:
         activity = self._progress.activity
         if self._progress.open_window == schedule.IMAGE_WINDOW and activity:
             return VERIFYING if activity == AWAITING_CANARY else IMAGE_UPDATE
-        if schedule.MOVE_WINDOW.start <= self._progress.now < schedule.MOVE_ROLLBACK and activity:
-            return MOVE
         if self._taken > PATIENCE:
             return CLOSED
         if self._progress.under_way:

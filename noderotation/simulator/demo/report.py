@@ -7,7 +7,6 @@ from typing import Any
 
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.simulator.demo.comparison import Comparison
-from noderotation.simulator.demo.imageverdict import ImageOutcome
 from noderotation.simulator.demo.moveverdict import MoveOutcome
 from noderotation.simulator.demo.schedule import Window
 from noderotation.simulator.verdict.calls import SYNC_ERROR
@@ -58,14 +57,11 @@ class Report:
     failed_syncs: int = 0
     """How often the controller got no good answer from the hooks."""
     first_failure: str = ""
-    image: ImageOutcome | None = None
-    """The outcome of the bad image under the strategy Surge, or None if that part did not run."""
     move: MoveOutcome | None = None
-    """The outcome of the bad image under MoveFirst, or None if an earlier part failed."""
+    """The outcome of the bad image, or None if the night failed."""
     comparison: Comparison | None = None
     """The comparison with Karpenter alone, or None if the verdict is a fail."""
-    has_defaults: bool = False
-    """Whether the scenario was ``defaults``."""
+    has_faults: bool = False
 
     @property
     def replaced(self) -> int:
@@ -80,7 +76,7 @@ class Report:
             "failedSyncs": self.failed_syncs,
             "rotations": [rotation.rotation_fields() for rotation in self.rotations],
             # Null in the scenario `defaults`, in which `moveFirst` describes the way back.
-            "badImage": None if self.image is None else self.image.image_fields(),
+            "badImage": self.move.image_fields() if self.move and self.has_faults else None,
             "moveFirst": None if self.move is None else self.move.move_fields(),
             # Null after a violation of a safety rule.
             "comparison": None if self.comparison is None else self.comparison.comparison_fields(),

@@ -25,29 +25,15 @@ _NEEDS: Final = MappingProxyType({"window": 76, "provisioning": 64, "drain": 64,
 """The terminal width from which each optional column is shown."""
 
 PASSED: Final = (
-    "PASS: noderotation replaced {} before expiry, inside the maintenance windows, and each only "
-    "after its successor node was Ready. No PodDisruptionBudget was violated."
-)
-IMAGE_STOPPED: Final = (
-    "noderotation then halted the bad image after one node, and resumed after the rollback."
-)
-POD_RETURNED: Final = (
-    "With the strategy MoveFirst, one Pod tried that image and came back, and no service went down."
-)
-HOW_COMPARED: Final = (
-    "Both runs simulate the same NodePool, workloads and seed. noderotation ran with its "
-    "graceful drain. With Karpenter alone, the nodes expired, and the bad image was the only injected "
-    f"fault. Karpenter rolled out that image with its default disruption budget of {DEFAULT_BUDGET}."
-)
-DEFAULTS_PASSED: Final = (
     "PASS: noderotation replaced {} before they expired, inside the maintenance windows, and each "
-    "only after its Pods were Ready elsewhere. On the bad image, one Pod at a time failed and returned "
+    "only after {}. On the bad image, one Pod at a time failed and returned "
     "to its old node. No service went down, and no PodDisruptionBudget was violated."
 )
-DEFAULTS_COMPARED: Final = (
+HOW_COMPARED: Final = (
     "Both runs simulate the same NodePool, without consolidation. Karpenter alone expired the nodes, "
     f"and rolled out the bad image with its default disruption budget of {DEFAULT_BUDGET}."
 )
+NO_FAULTS_COMPARED: Final = "For Karpenter alone, the bad image was the only injected fault."
 WHAT_NEXT: Final = (
     "The way back is explained in docs/how-it-works.md. To see more go wrong, run "
     "`noderotation demo --scenario faults`."
@@ -65,7 +51,7 @@ def show_report(console: Console, end: Report) -> None:
     console.out("\n".join(_verdict(end, width)), style="green" if end.verdict.is_pass else "red")
     if end.comparison is not None:
         _print_table(console, _comparison(end.comparison))
-        notes = (DEFAULTS_COMPARED, WHAT_NEXT) if end.has_defaults else (HOW_COMPARED,)
+        notes = (HOW_COMPARED, NO_FAULTS_COMPARED if end.has_faults else WHAT_NEXT)
         console.out("\n\n".join("\n".join(wrapped(note, width)) for note in notes))
 
 
@@ -136,14 +122,8 @@ def _span(span: timedelta | None) -> str:
 def _verdict(end: Report, width: int) -> list[str]:
     if end.verdict.is_pass:
         nodes = "1 node" if end.replaced == 1 else f"{end.replaced} nodes"
-        if end.has_defaults:
-            return wrapped(DEFAULTS_PASSED.format(nodes), width)
-        passed = PASSED.format(nodes)
-        if end.image is not None:
-            passed += f" {IMAGE_STOPPED}"
-        if end.move is not None:
-            passed += f" {POD_RETURNED}"
-        return wrapped(passed, width)
+        awaited = "its successor was Ready" if end.has_faults else "its Pods were Ready elsewhere"
+        return wrapped(PASSED.format(nodes, awaited), width)
     count = len(end.verdict.violations)
     found = "1 violation" if count == 1 else f"{count} violations"
     lines = wrapped(f"FAIL: The demo found {found} of noderotation's guarantees.", width)
@@ -152,7 +132,7 @@ def _verdict(end: Report, width: int) -> list[str]:
 
 def _violations(end: Report) -> Iterator[str]:
     """Yield the first violations of each check, and the number of the others."""
-    flags = "--scenario defaults --output json" if end.has_defaults else "--output json"
+    flags = "--output json" if end.has_faults else "--scenario defaults --output json"
     kinds: dict[str, list[str]] = {}
     for one in end.verdict.violations:
         kinds.setdefault(one.check, []).append(str(one))

@@ -1,10 +1,9 @@
 """Runs the demo: the cluster, the hook server and the scenario share one simulated clock.
 
-This module has what both scenarios share, and records the history. Pacing only adds real time for the viewer,
-and never changes what happens in the cluster.
+A night of rotations is followed by a bad image. The scenario ``faults`` injects faults into that night.
+Pacing only adds real time for the viewer, and never changes what happens in the cluster.
 """
 
-from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
@@ -15,16 +14,19 @@ from typing import TYPE_CHECKING, Final
 
 from hooks import names
 from noderotation.simulator.cluster.embedded import RestlessError
-from noderotation.simulator.cluster.objects import Obj, annotations_of
+from noderotation.simulator.cluster.objects import annotations_of
 from noderotation.simulator.cluster.store.kinds import NODEPOOLS
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.baseline import run_karpenter_alone
 from noderotation.simulator.demo.comparison import Comparison, measure
+from noderotation.simulator.demo.imageupdate import ImageUpdate
 from noderotation.simulator.demo.installation import SERVICE, installation
+from noderotation.simulator.demo.moveverdict import judge_way_back, move_outcome
 from noderotation.simulator.demo.pace import Pacer
 from noderotation.simulator.demo.progress import Progress
 from noderotation.simulator.demo.report import Report, report
 from noderotation.simulator.demo.rows import State
+from noderotation.simulator.demo.scenario import Scenario
 from noderotation.simulator.demo.shop import create, shop_cluster
 from noderotation.simulator.hookserver import EvictionServer, HookServer
 from noderotation.simulator.recording import changes_of
@@ -34,7 +36,6 @@ from noderotation.simulator.verdict.checks import (
     ROOM,
     SINGLETONS,
     SUPPOSED,
-    Verdict,
     judge,
 )
 from noderotation.simulator.verdict.history import Change
@@ -55,8 +56,23 @@ UNTOLD: Final = frozenset({"Secret", "DecoratorController", "CompositeController
 """The kinds that are left out of the history, because they contain the token or this run's port."""
 PROMISED: Final = (*ANSWERS, *SUPPOSED, *ROOM, *SINGLETONS)
 """The checks that the verdict runs in addition to its standard checks."""
-SETTINGS: Final = {"NODEROTATION_ROLLOUT_TIMEOUT": "5m"}
+SETTINGS: Final = {
+    "NODEROTATION_ROLLOUT_TIMEOUT": "5m",
+    "NODEROTATION_PROTECT_LAST_REPLICA": "true",
+}
 """The settings of both servers. An eviction waits for less than the NodePool's terminationGracePeriod."""
+WATCH_NIGHT: Final = (
+    f"Watch noderotation replace {manifests.SIZE} nodes at night. Each old node stays until "
+    "its replacement (the successor) is Ready and its Pods run elsewhere."
+)
+WATCH_FAULTS: Final = (
+    f"Watch noderotation replace {manifests.SIZE} nodes before they expire: only in maintenance "
+    "windows, and each only after its replacement (the successor node) is Ready."
+)
+WATCH_WAY_BACK: Final = (
+    "Now watch the way back: Pods cannot start on a new machine image, so they should return to "
+    "their old nodes, and no service should go down."
+)
 WATCH_BASELINE: Final = "The demo now runs the same NodePool with Karpenter alone, for comparison."
 
 
@@ -69,29 +85,23 @@ class Outcome:
     marks: tuple[OperatorMark, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
-class SetUp:
-    """How a scenario configures the NodePool and noderotation."""
-
-    node_pool: Obj
-    policy: Obj
-    settings: dict[str, str]
-    windows: tuple[schedule.Window, ...]
-
-
-class Demo(ABC):
+class Demo:
     """One run of a scenario. The same seed gives the same history."""
 
-    def __init__(self, seed: int, screen: Screen, pace: float, set_up: SetUp) -> None:
+    def __init__(self, seed: int, screen: Screen, pace: float, *, has_faults: bool) -> None:
         """Create the cluster. ``pace`` multiplies the waits for the viewer, and 0 turns them off."""
-        self._cluster = shop_cluster(seed, set_up.node_pool)
-        self._set_up = set_up
+        self._cluster = shop_cluster(seed, manifests.node_pool())
+        self._windows = schedule.WINDOWS if has_faults else schedule.ONE_WINDOW
+        self._policy = manifests.surge_policy() if has_faults else manifests.policy()
+        self._has_faults = has_faults
+        self._faults = Scenario(self._cluster.store, self._cluster.at, self._say)
         self._seed = seed
         self._screen = screen
-        self._progress = Progress(manifests.POOL, set_up.windows, schedule.BEGIN)
+        self._progress = Progress(manifests.POOL, self._windows, schedule.BEGIN)
         self._history: list[Change] = []
         self._revision = 0
         self._pacer = Pacer(self._progress, screen, pace)
+        self._pacer.slows_first_rotation = not has_faults
         self._over_since: datetime | None = None
         self._unanswered = 0
 
@@ -104,31 +114,29 @@ class Demo(ABC):
                 end = replace(end, comparison=self._compare())
         return Outcome(end, self.history, self.marks)
 
-    @abstractmethod
     def _play(self) -> Report:
-        """Run the parts of the scenario until one fails, and return the report on them."""
-
-    def _rotate_all(self, headline: str) -> Verdict:
-        """Run until all old nodes are gone, and return the verdict on their rotations."""
-        self._watch(headline)
+        """Run the night, and then the bad image if the night has passed."""
+        if self._has_faults:
+            self._cluster.store.listeners.append(self._faults.on_event)
+            self._faults.begin()
+        self._watch(WATCH_FAULTS if self._has_faults else WATCH_NIGHT)
         self._go_on(self._is_over)
-        return judge(self.history, manifests.POOL, self.marks, also=PROMISED)
-
-    def _run_window(
-        self, headline: str, window: schedule.Window, until: Callable[[], bool]
-    ) -> Case:
-        """Run a later part, which has a maintenance window of its own, and return the whole history."""
-        self._watch(headline)
-        self._progress.windows += (window,)
-        self._go_on(lambda: self._unanswered > MOST_UNANSWERED or until())
-        return Case(self.history, manifests.POOL, self.marks)
-
-    def _report(self, verdict: Verdict) -> Report:
-        return report(verdict, schedule.BEGIN, self._set_up.windows, self.history)
+        verdict = judge(self.history, manifests.POOL, self.marks, also=PROMISED)
+        move = None
+        if verdict.is_pass:
+            update = ImageUpdate(self._cluster.store, self._cluster.at, self._say)
+            self._watch(WATCH_WAY_BACK)
+            self._progress.windows += (schedule.IMAGE_WINDOW,)
+            self._go_on(lambda: self._unanswered > MOST_UNANSWERED or update.is_over())
+            case = Case(self.history, manifests.POOL, self.marks)
+            move = move_outcome(case)
+            verdict = replace(verdict, violations=tuple(judge_way_back(case)))
+        end = report(verdict, schedule.BEGIN, self._windows, self.history)
+        return replace(end, move=move, has_faults=self._has_faults)
 
     def _compare(self) -> Comparison:
         self._watch(WATCH_BASELINE)
-        windows, alone = self._set_up.windows, run_karpenter_alone(self._seed)
+        windows, alone = self._windows, run_karpenter_alone(self._seed)
         return Comparison(measure(self._history, windows), measure(alone, windows))
 
     def _watch(self, headline: str) -> None:
@@ -143,7 +151,7 @@ class Demo(ABC):
     @property
     def marks(self) -> tuple[OperatorMark, ...]:
         """Return the cordons and annotations that administrators have set so far."""
-        return ()
+        return tuple(self._faults.marks)
 
     # --- Going on ---
 
@@ -197,22 +205,21 @@ class Demo(ABC):
         # The token derives from the seed, so that runs are repeatable. It is valid only for this demo.
         token = sha256(f"noderotation demo {self._seed}".encode()).hexdigest()
         cluster, now = self._cluster, self._cluster.clock.now
-        settings = self._set_up.settings
         with cluster.api_server() as api_server, cluster.api_server() as other_api_server:
-            server = HookServer(api_server, now, token=token, settings=settings)
+            server = HookServer(api_server, now, token=token, settings=SETTINGS)
             try:
-                with server, EvictionServer(other_api_server, now, settings=settings) as webhook:
+                with server, EvictionServer(other_api_server, now, settings=SETTINGS) as webhook:
                     cluster.services[SERVICE] = webhook.url
                     yield server
             finally:
                 cluster.close()
 
     def _install(self, server: HookServer) -> None:
-        create(self._cluster, self._set_up.policy, *installation(server.url, server.token))
+        create(self._cluster, self._policy, *installation(server.url, server.token))
         self._say(
             "The cluster, Karpenter and the clock are simulated. noderotation runs its real code."
         )
         first = schedule.BEGIN + schedule.LIFETIME
         self._say(f"The first of the {manifests.SIZE} nodes will expire on {first:%a %H:%M}.")
-        hours = " and ".join(each.hours for each in self._set_up.windows)
+        hours = " and ".join(each.hours for each in self._windows)
         self._say(f"An administrator installs noderotation, with the maintenance windows {hours}.")

@@ -52,10 +52,3 @@ IMAGE_WINDOW: Final = Window(
 """The extra window in which the bad image is rolled out, after all nodes have been rotated."""
 IMAGE_ROLLBACK: Final = IMAGE_WINDOW.start + timedelta(minutes=35)
 """When the image is rolled back. The canary's drain, the cooldown and recoveryTimeout have passed by then."""
-MOVE_WINDOW: Final = Window(
-    datetime(2026, 6, 7, 8, 5, tzinfo=UTC), datetime(2026, 6, 7, 8, 8, tzinfo=UTC)
-)
-"""The window in which the bad image arrives again. It closes before a second node could be tried."""
-MOVE_ROLLBACK: Final = MOVE_WINDOW.start + timedelta(minutes=8)
-"""When the image is rolled back again. The moved Pod has had its time, and has returned by then."""
-MOVE_END: Final = MOVE_ROLLBACK + timedelta(minutes=10)

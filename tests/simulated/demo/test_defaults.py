@@ -7,10 +7,9 @@ import pytest
 from hooks.protocol.karpenter import parse_nodepool
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.comparison import measure
-from noderotation.simulator.demo.defaults import WATCH_NIGHT, WATCH_WAY_BACK, default_set_up
-from noderotation.simulator.demo.imageverdict import before_the_update
 from noderotation.simulator.demo.moveverdict import every_pod_came_back
 from noderotation.simulator.demo.progress import Progress
+from noderotation.simulator.demo.run import WATCH_NIGHT, WATCH_WAY_BACK
 from noderotation.simulator.demo.view import picture
 from noderotation.simulator.verdict.budgets import budgets_there
 from noderotation.simulator.verdict.case import Case
@@ -29,7 +28,7 @@ def ran(tmp_path_factory: pytest.TempPathFactory) -> Ran:
 
 def test_it_passes_with_only_a_selector_and_windows(ran: Ran) -> None:
     assert (ran.status, ran.stderr) == (0, "")
-    assert list(default_set_up().policy["spec"]) == ["nodePoolSelector", "maintenanceWindows"]
+    assert list(manifests.policy()["spec"]) == ["nodePoolSelector", "maintenanceWindows"]
     last = {one.kind: one.object for one in ran.changes}
     assert parse_nodepool(last["NodePool"]).drift_is_held
 
@@ -88,6 +87,6 @@ def test_a_pod_that_does_not_come_back_fails_the_verdict(ran: Ran) -> None:
 
 def test_moves_without_budgets_and_services_fail_the_verdict(ran: Ran) -> None:
     omitted = {"PodDisruptionBudget", "EndpointSlice"}
-    night = [one for one in before_the_update(ran.changes) if one.kind not in omitted]
+    night = [one for one in ran.night if one.kind not in omitted]
     case = Case(night, manifests.POOL)
     assert (len(budgets_there(case)), len(singletons_there(case))) == (manifests.SIZE, 1)

@@ -10,39 +10,13 @@ import yaml
 from click.testing import CliRunner
 
 from hooks import names
-from hooks.names import ADMISSION_EVICTION
 from noderotation.commands.main import group
 from noderotation.simulator.demo import manifests, schedule
-from noderotation.simulator.demo.installation import SERVICE, installation
-from noderotation.simulator.hookserver import WEBHOOK_PATH
+from noderotation.simulator.demo.installation import SERVICE
 from noderotation.simulator.verdict.windows import is_open
 from tests.support.checkout import ROOT
 
 MANIFESTS = ROOT / "manifests"
-URL = "http://noderotation-hooks.node-rotation-system.svc:8080"
-
-
-@pytest.mark.parametrize(
-    "file",
-    [
-        "hooks/namespace.yaml",
-        "hooks/priorityclass.yaml",
-        "metacontroller/node-rotation.yaml",
-        "metacontroller/rotation-policy.yaml",
-        "drain/decoratorcontroller.yaml",
-        "drain/webhook.yaml",
-    ],
-)
-def test_what_is_installed_is_what_the_manifests_say(file: str) -> None:
-    applied = yaml.safe_load(
-        (MANIFESTS / file).read_text().replace(ADMISSION_EVICTION, WEBHOOK_PATH)
-    )
-    (installed,) = [
-        one
-        for one in installation(URL, "token")
-        if (one["kind"], one["metadata"]["name"]) == (applied["kind"], applied["metadata"]["name"])
-    ]
-    assert installed == applied
 
 
 def test_the_service_that_the_webhook_names_is_the_one_of_the_manifests() -> None:

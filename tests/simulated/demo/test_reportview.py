@@ -7,9 +7,7 @@ import pytest
 
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.comparison import Comparison, Figures
-from noderotation.simulator.demo.imageverdict import ImageOutcome
 from noderotation.simulator.demo.report import Report, report
-from noderotation.simulator.demo.reportview import PASSED as PASSED_TEXT
 from noderotation.simulator.demo.reportview import show_report
 from noderotation.simulator.verdict.checks import Verdict, Violation
 from noderotation.simulator.verdict.history import Change
@@ -26,9 +24,10 @@ def test_the_report_of_a_pass() -> None:
         "old node   successor  provisioning drain total started   window",
         "shop-aaaaa shop-ddddd        1m20s 1m10s    3m Sat 22:01 22:00-24:00",
         "",
-        "PASS: noderotation replaced 1 node before expiry, inside the maintenance",
-        "windows, and each only after its successor node was Ready. No",
-        "PodDisruptionBudget was violated.",
+        "PASS: noderotation replaced 1 node before they expired, inside the maintenance",
+        "windows, and each only after its Pods were Ready elsewhere. On the bad image,",
+        "one Pod at a time failed and returned to its old node. No service went down, and",
+        "no PodDisruptionBudget was violated.",
     ]
 
 
@@ -42,12 +41,10 @@ def test_lines_in_a_file_are_wrapped_at_80_columns_and_have_no_trailing_spaces(w
 
 
 def test_the_comparison_shows_the_figures_of_each_run_in_its_own_column() -> None:
-    image = ImageOutcome(("shop-ddddd",), "Rotations are halted.", resumed=True)
     both = Comparison(Figures(1, 2, 3.4, 4.6, 5, 3600, 7, 8), Figures(9, 8, 7, 6, 5, 90, 3, 2))
     on = console(terminal=False)
-    show_report(on, replace(report(PASSED, BEGIN, schedule.WINDOWS), image=image, comparison=both))
-    _, verdict, table, _ = written(on).split("\n\n")
-    assert "then halted the bad image after one node" in " ".join(verdict.split())
+    show_report(on, replace(report(PASSED, BEGIN, schedule.WINDOWS), comparison=both))
+    _, _, table, *_ = written(on).split("\n\n")
     assert table.splitlines() == [
         "Comparison                                      noderotation  Karpenter alone",
         "Nodes drained inside a maintenance window                  1                9",
@@ -68,7 +65,7 @@ def test_a_node_counts_once_however_often_its_rotation_began() -> None:
     other = Report(Verdict((), ()), (first, replace(first, claim="shop-bbbbb")))
     on = console(terminal=False)
     show_report(on, other)
-    assert PASSED_TEXT.format("2 nodes") in " ".join(written(on).split())
+    assert "replaced 2 nodes" in " ".join(written(on).split())
 
 
 def test_failed_calls_of_the_hooks_come_first() -> None:
@@ -100,7 +97,7 @@ def test_the_report_of_a_fail_names_each_violation() -> None:
 def test_the_report_tells_three_violations_of_a_kind_and_counts_the_others() -> None:
     many = Verdict(tuple(Violation("x", str(number)) for number in range(5)), ())
     on = console(terminal=False)
-    show_report(on, Report(many, ()))
+    show_report(on, Report(many, (), has_faults=True))
     assert written(on).splitlines()[-5:] == [
         "FAIL: The demo found 5 violations of noderotation's guarantees.",
         "- x: 0",

@@ -15,5 +15,7 @@ def install_graceful_drain(stage: DirectStage, *, protect_last_replica: bool) ->
     server = WsgiServer(build_eviction_app(settings, stage.connect(), stage.now), https=True)
     server.start()
     stage.cluster.services[installation.SERVICE] = server.url
-    stage.api.apply_objects(installation.drain_controller(stage.hooks_url), installation.webhook())
+    stage.api.apply_objects(
+        installation.controller(installation.DRAIN, stage.hooks_url), installation.webhook()
+    )
     return server

@@ -37,7 +37,7 @@ class TwoServers(TwinStage):
 
     @override
     def _install_controllers(self) -> None:
-        self.api.apply_objects(installation.policy_controller(self.hooks_url))
+        self.api.apply_objects(installation.controller(installation.POLICIES, self.hooks_url))
         for after, action in self._actions.items():
             self.cluster.at(MONDAY + after, partial(self._act, action))
 

@@ -24,10 +24,7 @@ MANIFESTS = "noderotation.output.suggest.manifest"
 """This module writes RotationPolicies, which have a reference of their own."""
 WITH_METHODS = (
     "noderotation.output.consolidation_advice",
-    *(
-        f"noderotation.simulator.demo.{name}"
-        for name in ("comparison", "imageverdict", "moveverdict", "report")
-    ),
+    *(f"noderotation.simulator.demo.{name}" for name in ("comparison", "moveverdict", "report")),
 )
 """The modules with methods that build members. Such a method has a unique name that ends in ``_fields``."""
 

@@ -68,7 +68,9 @@ def play(
             for moment in tuned.template_edits(cluster):
                 stage.cluster.at(moment, partial(stage.edit_templates, cluster.pools))
         if setup is Setup.NODEROTATION:
-            stage.api.apply_objects(_policy(cluster), installation.controller(stage.hooks_url))
+            stage.api.apply_objects(
+                _policy(cluster), installation.controller(installation.ROTATION, stage.hooks_url)
+            )
             if cluster.graceful_drain:
                 protects = cluster.protect_last_replica
                 stack.callback(install_graceful_drain(stage, protect_last_replica=protects).die)

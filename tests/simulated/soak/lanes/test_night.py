@@ -14,7 +14,7 @@ from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.controllers.kubelets import STOP_AFTER
 from noderotation.simulator.cluster.metacontroller.webhook import Reply
 from noderotation.simulator.cluster.objects import name_of
-from noderotation.simulator.demo.installation import SERVICE, drain_controller, webhook
+from noderotation.simulator.demo.installation import DRAIN, SERVICE, controller, webhook
 from noderotation.simulator.hookserver import EvictionServer
 from noderotation.simulator.verdict.lifecycle import one_new_node_each
 from noderotation.simulator.verdict.queries import anchors, is_ready, verifications
@@ -120,7 +120,7 @@ def test_a_fleet_is_renewed_in_one_window(kind: type[DirectStage]) -> None:
         # An empty `safety` gives the policy the default canarySoak.
         governing = policy(stage.name, surge=SURGE, safety={}, maintenanceWindows=[window])
         stage.api.patch("NodePool", stage.name, {"spec": {"template": NEW_IMAGE}})
-        stage.api.apply_objects(drain_controller(stage.hooks_url), webhook(), governing)
+        stage.api.apply_objects(controller(DRAIN, stage.hooks_url), webhook(), governing)
         driver.ask()
         stage.wait_until(
             "all are renewed before the window closes",

@@ -56,6 +56,13 @@ class Ran:
         """The history that it wrote."""
         return read(self.history)
 
+    @property
+    def night(self) -> list[Change]:
+        """The history until the bad image arrives."""
+        changes = self.changes
+        update = next(c for c in changes if (c.kind, c.type) == ("KWOKNodeClass", "MODIFIED"))
+        return [one for one in changes if one.revision < update.revision]
+
 
 def run(
     folder: Path,

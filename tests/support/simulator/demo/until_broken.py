@@ -10,8 +10,7 @@ from unittest.mock import patch
 from noderotation.commands.main import main
 from noderotation.simulator.demo import manifests
 from noderotation.simulator.demo.rows import State
-from noderotation.simulator.demo.run import PROMISED
-from noderotation.simulator.demo.withfaults import FaultsDemo
+from noderotation.simulator.demo.run import PROMISED, Demo
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.checks import ALWAYS, IN_THEIR_TIME, violations
 
@@ -23,7 +22,7 @@ def play(*promises: str) -> None:
     """Run the command line, and check the promises after each node and during a flood of changes."""
     watched = [one for one in (*ALWAYS, *IN_THEIR_TIME, *PROMISED) if one.__name__ in promises]
 
-    class Watched(FaultsDemo):
+    class Watched(Demo):
         _gone = 0
 
         @override
@@ -37,5 +36,5 @@ def play(*promises: str) -> None:
                     return True
             return super()._is_over()
 
-    with patch("noderotation.simulator.demo.command.FaultsDemo", Watched):
+    with patch("noderotation.simulator.demo.command.Demo", Watched):
         main()
