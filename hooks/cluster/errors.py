@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Any, Final
 
 from hooks.names import OWN_POLICY
-from hooks.rotation.model.reader import ListTooLongError, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ListTooLongError, ReadError, ReadFailure, ReadTimeoutError
 
 DENIAL_STATUSES: Final = frozenset({400, 403, 422})
 """The HTTP statuses with which admission webhooks, RBAC and admission policies refuse a request."""
@@ -21,22 +21,22 @@ class ClusterError(ReadError):
     """The base class of all errors from a call to the Kubernetes API. The message is one readable line."""
 
 
-class NotConfigured(ClusterError):
+class NotConfigured(ClusterError, ReadFailure):
     """There is no usable kubeconfig, service account or credential for connecting to a cluster."""
 
 
-class NotFound(ClusterError):
+class NotFound(ClusterError, ReadFailure):
     """The API server confirmed that the requested object does not exist."""
 
 
-class NotServed(ClusterError):
+class NotServed(ClusterError, ReadFailure):
     """The API server does not serve the requested path, for example because a CRD is not installed.
 
     Unlike NotFound, this error does not prove that a particular object is missing.
     """
 
 
-class Conflict(ClusterError):
+class Conflict(ClusterError, ReadFailure):
     """A write failed because the object had changed: HTTP 409, or a failed ``test`` in a JSON Patch."""
 
     def __init__(self, message: str, current: dict[str, Any] | None = None) -> None:
@@ -49,7 +49,7 @@ class AlreadyExists(Conflict):
     """An object was not created because another object with the same name exists."""
 
 
-class Refused(ClusterError):
+class Refused(ClusterError, ReadFailure):
     """The API server rejected the request (400, 401, 403, 422, ...), and a retry will not help.
 
     ``status`` is the HTTP status code, and ``message`` is the API server's message. ``fields``
@@ -79,7 +79,7 @@ class Refused(ClusterError):
         return OWN_POLICY in self.message
 
 
-class MalformedObject(ClusterError):
+class MalformedObject(ClusterError, ReadFailure):
     """The API server returned an object that cannot be parsed as its kind, so the object cannot be used."""
 
 
@@ -88,7 +88,7 @@ class TooManyObjects(ClusterError, ListTooLongError):
 
 
 # Also raised for HTTP 429, a failed connection and a response body that is not JSON.
-class Unavailable(ClusterError):
+class Unavailable(ClusterError, ReadFailure):
     """The API server gave no usable response (such as HTTP 5xx or a timeout), so retry later.
 
     A write that fails with this error may still have been applied.

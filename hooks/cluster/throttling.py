@@ -8,10 +8,12 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from math import ceil
 from typing import Final
+
+from urllib3 import Retry
+from urllib3.exceptions import InvalidHeader
 
 from hooks.cluster.transport import Response
 
@@ -56,8 +58,6 @@ def _seconds_to_wait(method: str, response: Response) -> int | None:
 
 def _parse_retry_after(header: str) -> int | None:
     """Return the seconds in a Retry-After header. A proxy may send a date instead of a number."""
-    with suppress(ValueError, OverflowError):
-        if header.strip().isdecimal():
-            return int(header)
-        return max(ceil(parsedate_to_datetime(header).timestamp() - time.time()), 0)
+    with suppress(InvalidHeader):
+        return ceil(Retry().parse_retry_after(header))
     return None

@@ -4,17 +4,14 @@ This module handles sockets and timeouts, and decides which failed requests are 
 :mod:`hooks.cluster.responses` interprets the response.
 """
 
-import math
 import time
-import zlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
 import urllib3
 from urllib3.exceptions import (
     ConnectTimeoutError,
-    DecodeError,
     HTTPError,
     NewConnectionError,
     ProtocolError,
@@ -24,9 +21,8 @@ from urllib3.response import BaseHTTPResponse
 CONNECT_TIMEOUT: Final = 3.0
 """The timeout for opening a connection, in seconds. It is short enough to leave time for one retry."""
 CHUNK_SIZE: Final = 65536
-MAX_DECOMPRESSED_SIZE: Final = 128 * 2**20
-"""The most bytes to which a compressed response may expand. A page of 500 ordinary Pods has about 5 MB."""
-_GZIP_FORMAT: Final = zlib.MAX_WBITS | 16
+MAX_BODY_SIZE: Final = 128 * 2**20
+"""The most bytes of a response, after decompression. A page of 500 ordinary Pods has about 5 MB."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +58,7 @@ def send_request(
     limit: float,
     clock: Callable[[], float] = time.monotonic,
     *,
-    max_bytes: float = math.inf,
+    max_bytes: int = 0,
 ) -> Response:
     """Send an HTTP request once and return the complete response, within ``limit`` seconds.
 
@@ -80,7 +76,7 @@ def send_request(
         preload_content=False,
     )
     try:
-        body = _read_body(response, deadline, clock, max_bytes)
+        body = _read_body(response, deadline, clock, max_bytes or MAX_BODY_SIZE)
     except BaseException:
         # Part of the response is still unread, so the connection must not be reused.
         response.close()
@@ -90,16 +86,13 @@ def send_request(
 
 
 def _read_body(
-    response: BaseHTTPResponse, deadline: float, clock: Callable[[], float], max_bytes: float
+    response: BaseHTTPResponse, deadline: float, clock: Callable[[], float], max_bytes: int
 ) -> bytes:
     # The socket timeout applies to each read separately, so a response that arrives slowly could
     # take forever. Check the overall deadline after every chunk.
-    received: Iterator[bytes] = iter(lambda: response.read1(CHUNK_SIZE, decode_content=False), b"")
-    if response.headers.get("Content-Encoding", "").lower() == "gzip":
-        received = _decompress(received, int(min(max_bytes, MAX_DECOMPRESSED_SIZE)))
     chunks = []
     size = 0
-    for chunk in received:
+    while chunk := response.read1(CHUNK_SIZE, decode_content=True):
         chunks.append(chunk)
         size += len(chunk)
         if size > max_bytes:
@@ -107,22 +100,6 @@ def _read_body(
         if clock() > deadline:
             raise TooSlowError("the API server's response arrived too slowly")
     return b"".join(chunks)
-
-
-def _decompress(chunks: Iterator[bytes], most: int) -> Iterator[bytes]:
-    """Yield the decompressed data of each chunk. Raise DecodeError if the data is invalid or too large."""
-    decompressor, allowed = zlib.decompressobj(_GZIP_FORMAT), most
-    for chunk in chunks:
-        try:
-            data = decompressor.decompress(chunk, allowed + 1)
-        except zlib.error as error:
-            raise DecodeError(f"the response is not valid gzip data ({error})") from error
-        allowed -= len(data)
-        if allowed < 0:
-            raise DecodeError(f"the response is larger than {most // 2**20} MiB when decompressed")
-        yield data
-    if not decompressor.eof:
-        raise DecodeError("the compressed response is incomplete")
 
 
 def is_safe_to_retry(method: str, error: Exception) -> bool:

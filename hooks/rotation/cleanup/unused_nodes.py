@@ -10,7 +10,6 @@ from hooks import names
 from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
 from hooks.rotation.checks.may_write.pre_pull import fatal_pull
 from hooks.rotation.model.lane import Lane
-from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, has_uid
 from hooks.rotation.model.observation import Observation
@@ -105,7 +104,7 @@ def _is_ours(reader: Reader, write: DeleteUnusedClaim, unused: Claim) -> bool:
 def _is_over(write: DeleteUnusedClaim, lane: Lane, candidate: Claim) -> bool:
     """Return whether the attempt to rotate ``candidate`` no longer needs a new node."""
     if candidate.state is ClaimState.MOVING:
-        return isinstance(candidate.move, MoveState) and bool(candidate.move.ended)
+        return bool(candidate.progress.ended)
     if candidate.state is not ClaimState.PENDING or candidate.move is not None:
         return False
     # The attempt must have timed out, failed its pre-pull or been aborted, or the NodePool must have lost

@@ -7,7 +7,7 @@ from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.healing import Removal
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import Reader, ReadFailure
 from hooks.rotation.move.movable import may_be_evicted
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.successor.nodepool_limits import has_no_room_for
@@ -40,7 +40,5 @@ def refusal_of_dry_run(reader: Reader, pod: Pod, removal: Removal) -> str:
         return denial and f"its PodDisruptionBudget refuses the eviction, and {denial}"
     try:
         return reader.eviction_denial(pod) and "an admission webhook or policy denies the eviction"
-    except ReadTimeoutError:
-        raise
-    except ReadError:
+    except ReadFailure:
         return f"it lacks the permission to evict Pods (ClusterRole {names.EVICTION_ROLE})"

@@ -12,7 +12,7 @@ from hooks.rotation.health.controllers import belongs_to, is_restarted, read_hea
 from hooks.rotation.health.recovery import moved_pods
 from hooks.rotation.health.versions import has_same_version, joined_versions
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import Reader, ReadFailure
 from hooks.rotation.model.records import VerificationRecord, Workload
 
 
@@ -37,9 +37,7 @@ def find_departures(
     for workload in (each for each in record.workloads if not each.finite):
         try:
             pods = _departed_pods(reader, record, workload, old_node, new_nodes)
-        except ReadTimeoutError:
-            raise
-        except ReadError:
+        except ReadFailure:
             # As at the start, a workload that cannot be read is not awaited.
             continue
         if pods:

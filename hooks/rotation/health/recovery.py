@@ -23,7 +23,12 @@ from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge, time_needed
 from hooks.rotation.health.versions import has_same_version, workload_hash
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import (
+    ListTooLongError,
+    Reader,
+    ReadError,
+    ReadFailure,
+)
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.trial import Trial
 from hooks.rotation.model.verdicts import Cause, Verdict
@@ -44,9 +49,7 @@ def count_before_drain(
     for workload in workloads:
         try:
             health = read_health(reader, workload)
-        except ReadTimeoutError:
-            raise
-        except ReadError:
+        except ReadFailure:
             # The error blocks the drain as a hazard. If the node is drained anyway, on its last chance,
             # there is no count to compare with afterwards.
             continue

@@ -14,7 +14,7 @@ from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import MovingWorkload, Stake
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError, budgets_of
+from hooks.rotation.model.reader import Reader, ReadFailure, budgets_of
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.move.progress import is_counted, read_members
@@ -51,8 +51,8 @@ def plan_workloads(
         try:
             (workload,) = read_workloads(reader, (pod,))
             members = read_members(reader, workload, (pod.node_name,))
-        except ReadError as error:
-            if can_retry or isinstance(error, ReadTimeoutError):
+        except ReadFailure:
+            if can_retry:
                 raise
             # The replacement could not be watched. The error blocks the drain too, until the last chance.
             continue

@@ -101,7 +101,7 @@ def _final_event_name(view: View) -> str:
     # The name is made from the old NodeClaim's UID as recorded on the NodePool. The Go controller that
     # preceded noderotation records no UID, and the UID cannot be looked up once the NodeClaim is gone.
     # For rotations that the Go controller started, the NodeClaim's name is always used instead.
-    return event_name(view.pool.uid, view.lane.anchor_uid or view.lane.anchor or "", "terminal")
+    return event_name(view.pool.uid, view.lane.anchor_uid or view.lane.claim, "terminal")
 
 
 def completed_event(view: View) -> EmitEvent:
@@ -140,7 +140,7 @@ def expired_event(view: View) -> EmitEvent:
         outcome=EXPIRED,
         warning=True,
         kind=names.NODECLAIM_KIND,
-        regarding=view.lane.anchor or "",
+        regarding=view.lane.claim,
         regarding_uid=uid or "",
         note=(
             f"NodeClaim {view.lane.anchor} was deleted before noderotation could drain its"

@@ -22,8 +22,8 @@ from hooks.rotation.reports.missed_windows import REPORT_PERIOD
 
 def expiry_events(obs: Observation) -> list[EmitEvent]:
     """Return a Warning if nodes have just expired in an open window. A NodePool gets one for each hour."""
-    policy = resolve_governance(obs.policies, obs.pool).policy
-    if policy is None or policy.dry_run:
+    policy = resolve_governance(obs.policies, obs.pool).in_force
+    if policy.dry_run:
         return []
     expired = {c.name: at for c in obs.claims if (at := _expiry_in_window(policy, c, obs.now))}
     if not expired:

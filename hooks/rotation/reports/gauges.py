@@ -15,7 +15,6 @@ from hooks.rotation.disruption.protection import protection_gaps
 from hooks.rotation.model.decision import Decision, PoolGauges, Trouble, Urgency
 from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, ZERO, elapsed, known
 from hooks.rotation.model.holds import Hold
-from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.present import Present
 from hooks.rotation.model.reasons import Reason
@@ -128,9 +127,9 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
 
 
 def _is_unprotected(view: View) -> bool:
-    policy = view.governance.policy
-    is_dry_run = policy is not None and policy.dry_run
-    return not is_dry_run and bool(protection_gaps([view.pool], view.obs.policies, view.now))
+    return not view.policy.dry_run and bool(
+        protection_gaps([view.pool], view.obs.policies, view.now)
+    )
 
 
 def _present_for_alerts(view: View, troubles: Sequence[Trouble]) -> Present | None:
@@ -158,8 +157,7 @@ def _is_long(hold: Hold, calendar: Calendar, now: datetime) -> bool:
 
 def _is_soaking(claim: Claim) -> bool:
     """Return whether all Pods have left the node and been replaced, so that it is only the way back."""
-    move = claim.move
-    return isinstance(move, MoveState) and move.is_soaking
+    return claim.progress.is_soaking
 
 
 def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:

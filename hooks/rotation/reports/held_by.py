@@ -12,7 +12,7 @@ from hooks.rotation.checks.may_start.candidate import PoolSituation
 from hooks.rotation.checks.may_start.start import POOL_CHECKS
 from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.policy import DEFAULT_POLICY, InvalidPolicy, Policy
+from hooks.rotation.model.policy import NO_POLICY, InvalidPolicy, Policy
 
 
 def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> list[HeldBy]:
@@ -35,8 +35,7 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         )
     if isinstance(policy, InvalidPolicy):
         # Whether the failures would halt the NodePool depends on the policy's failureThreshold.
-        pool = replace(pool, halt=None)
-        policy = DEFAULT_POLICY
+        policy = NO_POLICY
     if policy.move_first and pool.move_problem:
         why = (
             "noderotation may not move Pods. Only a node in its last window is rotated, as with Surge."

@@ -18,7 +18,7 @@ from hooks.rotation.state.halt import halt_of
 
 def current_halt(view: View) -> Halt | None:
     """Return the NodePool's halt, or None if it has none or no valid policy."""
-    return halt_of(view.pool, view.governance.policy)
+    return halt_of(view.pool, view.policy)
 
 
 def is_halt_urgent(view: View) -> bool:

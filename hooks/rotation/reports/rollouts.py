@@ -68,8 +68,8 @@ def _was_drifted(lane: Lane) -> bool:
     """Return whether the old node of the lane's rotation was Drifted. Its NodeClaim is gone by now."""
     if lane.for_drift == lane.anchor:
         return True
-    record = lane.to_verify
-    return record is not None and (record.outdated or record.new not in {None, record.old})
+    record = lane.record
+    return record.outdated or record.new not in {None, record.old}
 
 
 def _with_notice(event: EmitEvent) -> EmitEvent:

@@ -24,7 +24,6 @@ from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, ReadError, budgets_of, read_again
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
@@ -81,8 +80,7 @@ def _report_endless_drain(
     # noderotation also looks for such Pods before deleting a NodeClaim. This report covers a cause that
     # appeared after the drain began.
     pods = _read_or_none(lambda: reader.pods_on(claim.node_name)) or ()
-    policy = rotation.view.governance.policy
-    safety = Safety() if policy is None else policy.safety
+    safety = rotation.view.policy.safety
     budgets = _read_or_none(lambda: read_budgets(reader, safety, pods)) or []
     unevictable = _read_or_none(lambda: describe_unevictable_pods(reader, pods, budgets))
     if not unevictable:

@@ -5,6 +5,7 @@ The functions read only the NodePool's annotations, so every replica computes th
 
 from datetime import datetime
 
+from hooks.rotation.checks.may_start.canary import first_canary
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Safety
@@ -27,5 +28,4 @@ def is_verification_overdue(record: VerificationRecord, safety: Safety, now: dat
 def canary_of(pool: Pool) -> str | None:
     """Return the old NodeClaim's name if the NodePool rotates or verifies a canary, and otherwise None."""
     rotating = (lane.to_verify for lane in pool.lanes if lane.anchor is not None)
-    records = (*pending_verifications(pool), *rotating)
-    return next((record.claim for record in records if record is not None and record.canary), None)
+    return first_canary((*pending_verifications(pool), *rotating))

@@ -8,7 +8,7 @@ from hooks.rotation.checks.may_move.released_pods import released_pods
 from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import Reader, ReadFailure, ReadTimeoutError
 from hooks.rotation.policy.governance import may_move_pods
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import sample_of
@@ -57,9 +57,7 @@ class LoadReader:
                 released = released_pods(reader, policy.safety, claim, situation.now)
             held = describe_held_pods(reader, policy.safety, claim, released)
             workloads = workloads_on(reader, claim.node_name, policy.unavailable_percent)
-        except ReadTimeoutError:
-            raise
-        except ReadError:
+        except ReadFailure:
             # The Node counts as an ordinary one until it is read again.
             return NodeCheckResult()
         return NodeCheckResult(workloads=workloads, slow_drain=bool(held))

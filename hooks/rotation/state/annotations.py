@@ -87,24 +87,18 @@ def record_rotation_success(lane: Lane, policy: Policy | None, now: datetime) ->
     return changes
 
 
-def clear_idle_lanes(lanes: Sequence[Lane], policy: Policy | None, now: datetime) -> Changes:
+def clear_idle_lanes(lanes: Sequence[Lane], policy: Policy, now: datetime) -> Changes:
     """Return the changes that remove obsolete annotations of free lanes, such as a past rotation's end."""
     changes: Changes = {}
     end_times = []
     for lane in (other for other in lanes if other.anchor is None):
         removals = clear_rotation(lane)
-        still_needed = (
-            policy is not None
-            and policy.may_forgo_successor
-            and lane in working_lanes(lanes, policy.parallelism)
+        still_needed = policy.may_forgo_successor and lane in working_lanes(
+            lanes, policy.parallelism
         )
         if lane.verifying is None and reserved_until(lane, policy, now) is None:
             # Under Recreate, unscheduled Pods of the last workloads block a start for `readyTimeout`.
-            recent = (
-                policy is not None
-                and still_needed
-                and not is_overdue(policy, lane.last_rotation_at, now)
-            )
+            recent = still_needed and not is_overdue(policy, lane.last_rotation_at, now)
             removals |= {names.LAST_WORKLOADS: None} if lane.last_workloads and not recent else {}
             if not still_needed and lane.number > 1 and lane.last_rotation_at > ALWAYS:
                 removals[names.LAST_ROTATION_AT] = None

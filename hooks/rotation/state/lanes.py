@@ -11,7 +11,6 @@ from typing import Final
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import Lane, working_lanes
-from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
@@ -65,10 +64,9 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
 
     If the RotationPolicy allows more parallel rotations than are running, the list ends with a free lane.
     """
-    policy = governance_of(obs).policy
     # Rotations in progress come first, beginning with those that are about to delete their old node.
     lanes = sorted(obs.pool.active_lanes, key=lambda lane: not _is_ready_to_delete(obs, lane))
-    if free := free_lane(obs.pool.lanes, 1 if policy is None else policy.parallelism):
+    if free := free_lane(obs.pool.lanes, governance_of(obs).in_force.parallelism):
         lanes.append(free)
     # If all lanes wait for their verifications, lane 1 still does the work for the whole NodePool.
     lanes = lanes or [obs.pool.lane(1)]
@@ -98,7 +96,7 @@ def free_lane(lanes: Collection[Lane], parallelism: int) -> Lane | None:
 
 def _is_ready_to_delete(obs: Observation, lane: Lane) -> bool:
     """Return whether the rotation has committed to deleting the old node and still has a placeholder Pod."""
-    name = placeholder_name_for(lane.anchor or "")
+    name = placeholder_name_for(lane.claim)
     return lane.delete_decided and any(p.name == name and not p.deleting for p in obs.placeholders)
 
 
@@ -125,5 +123,4 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
 def _reopens_successor(turn: Observation, decision: Decision) -> bool:
     if decision.move is None or decision.move.closed or len(turn.pool.active_lanes) <= 1:
         return False
-    before = next((claim.move for claim in turn.claims if claim.name == decision.claim), None)
-    return isinstance(before, MoveState) and bool(before.closed)
+    return any(claim.progress.closed for claim in turn.claims if claim.name == decision.claim)

@@ -11,9 +11,8 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.may_move.hazards import (
     blocking_hazard,
-    find_hazards,
+    hazards_under,
     is_last_chance,
-    job_hazards,
 )
 from hooks.rotation.checks.may_start.simultaneous_drains import end_of_head_start
 from hooks.rotation.context import GovernedRotation, Rotation
@@ -161,7 +160,6 @@ def _hazard_warnings(rotation: GovernedRotation) -> tuple[Write, ...]:
     pool = rotation.pool
     claim = rotation.claim
     now = rotation.now
-    safety = rotation.policy.safety
     policy = rotation.policy
     lane = rotation.lane
     # Of all hazards, a lasting one that refuses the eviction has the earliest last chance.
@@ -169,8 +167,7 @@ def _hazard_warnings(rotation: GovernedRotation) -> tuple[Write, ...]:
     if lane.last_chance != claim.name and not on_last_chance(policy, (earliest,), now):
         # No hazard can be overridden yet, and the delete guard refuses a harmful drain.
         return ()
-    hazards = find_hazards(rotation.reader, safety, claim, now)
-    hazards += job_hazards(rotation.reader, policy, claim, now)
+    hazards = hazards_under(policy, rotation.reader, claim, now, moves_first=False)
     last_chance = is_last_chance(policy, lane, claim, hazards, now)
     if blocking_hazard(hazards, policy, claim, now, last_chance=last_chance) is not None:
         return ()

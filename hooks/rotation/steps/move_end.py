@@ -55,12 +55,10 @@ def stop_move(rotation: MovingRotation) -> Decision:
 
 def withdraw_move(rotation: GovernedRotation) -> Decision:
     """Reopen the old node, and withdraw the decision to delete it."""
-    return _withdraw(rotation, rotation.claim.move, _ending_of(rotation).reason)
+    return _withdraw(rotation, rotation.claim.progress, _ending_of(rotation).reason)
 
 
-def _withdraw(
-    rotation: GovernedRotation, move: MoveState | Malformed | None, reason: Reason
-) -> Decision:
+def _withdraw(rotation: GovernedRotation, move: MoveState, reason: Reason) -> Decision:
     annotations = clear_delete_decision(rotation.lane)
     if _leaves_pods_to_verify(move, reason):
         # Nothing sends these Pods back, so their failure must be noticed as after a drain. This response is
@@ -93,15 +91,15 @@ def end_move(rotation: GovernedRotation) -> Decision:
         why = f"The move stopped, because {cause}"
         ending = fail_attempt(rotation, Step.END_MOVE, reason, text, cleanup, cause=why)
     annotations = dict(ending.annotations)
-    if _leaves_pods_to_verify(claim.move, reason):
+    if _leaves_pods_to_verify(claim.progress, reason):
         # The verification has not begun yet if a user or an earlier release has removed the decision.
         annotations |= begin_verification(rotation.lane, rotation.now)
     writes = (*_undo(rotation), *ending.writes)
     return replace(ending, step=Step.END_MOVE, writes=writes, annotations=annotations)
 
 
-def _leaves_pods_to_verify(move: MoveState | Malformed | None, reason: Reason) -> bool:
-    if not isinstance(move, MoveState) or move.has_turned_back:
+def _leaves_pods_to_verify(move: MoveState, reason: Reason) -> bool:
+    if move.has_turned_back:
         return False
     # The next attempt follows as soon as the hold ends, and knows nothing of the Pods that have moved.
     if reason is Reason.ON_HOLD and move.moved_pods:
@@ -132,8 +130,8 @@ def _undo(rotation: GovernedRotation) -> tuple[Write, ...]:
 def _ending_of(rotation: GovernedRotation) -> Ending:
     """Return the ending that the old NodeClaim records, or why its record cannot be used."""
     move = rotation.claim.move
-    if isinstance(move, MoveState) and move.ended:
-        return stored_ending(move.ended, move.cause)
+    if ended := rotation.claim.progress.ended:
+        return stored_ending(ended, rotation.claim.progress.cause)
     if isinstance(move, Malformed):
         value = repr(move.text[:_MAX_QUOTE_LENGTH])
         return Ending(

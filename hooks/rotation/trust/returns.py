@@ -40,13 +40,12 @@ _MAX_WORKLOADS: Final = 50
 
 def review_returns(view: View) -> Upkeep:
     """Return the changes that record new returns, forget obsolete ones, and protect their Nodes."""
-    policy = view.governance.policy
     stored = view.pool.returns
     # A typing error during the fix must neither end the alert nor expose the old node to consolidation.
     is_faulty = view.governance.kind in {GovernanceKind.INVALID, GovernanceKind.CONFLICT}
     returns = {}
     slow: tuple[tuple[str, str], ...] = ()
-    if is_faulty or (policy is not None and policy.move_first):
+    if is_faulty or view.policy.move_first:
         kept = (*_moves_stopped_by_releases(view), *_kept_returns(view))
         returns = {(each.claim, each.at): each for each in kept}
         slow = _slow_anywhere(view)
@@ -125,10 +124,10 @@ def _slow_anywhere(view: View) -> tuple[tuple[str, str], ...]:
     """Return the entries of the ``slow-anywhere`` annotation, with what the moves in progress have shown."""
     keys = dict(view.pool.slow_anywhere)
     for claim, move in moves_in_progress(view):
-        record = view.pool.lane_of(claim.name).to_verify
+        record = view.pool.lane_of(claim.name).record
         for each in (each for each in move.workloads if each.is_slow_anywhere):
             if each.has_failed:
-                keys[each.key] = "" if record is None else record.new_image
+                keys[each.key] = record.new_image
             elif each.has_arrived:
                 # The Pods have started in time, so the workload gets its way back again.
                 keys.pop(each.key, None)
@@ -141,7 +140,7 @@ def returns_in_progress(view: View) -> Iterator[Return]:
         if move.returned is None:
             continue
         failed = (each.key for each in move.workloads if each.has_failed)
-        record = view.pool.lane_of(claim.name).to_verify
+        record = view.pool.lane_of(claim.name).record
         # The Pods that have gone back may have shown since that the successor was not at fault.
         is_cleared = all(each.points_to is Cause.WORKLOAD for each in move.failures)
         is_faulty = move.has_faulty_successor and not is_cleared
@@ -156,9 +155,9 @@ def returns_in_progress(view: View) -> Iterator[Return]:
             faulty=move.successor if is_faulty else "",
             settled_on=move.successor if move.has_settled_pods and not is_faulty else "",
             successor=move.successor,
-            pool="" if record is None else record.pool,
+            pool=record.pool,
             failures=move.failures,
-            revision=None if record is None or record.old.is_like(record.new) else record.new,
+            revision=None if record.old.is_like(record.new) else record.new,
         )
 
 

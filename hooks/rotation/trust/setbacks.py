@@ -36,7 +36,7 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
     halt = view.pool.halt
     trial = view.pool.trial
     broken = _still_broken(view, decision, review)
-    in_force = halt_of(view.pool, policy)
+    in_force = halt_of(view.pool, view.policy)
     if review.succeeded and policy is not None and in_force is None:
         # Only a success resets the count. A changed template may have fixed nothing.
         halt = None

@@ -13,10 +13,9 @@ from typing import Final
 from hooks.rotation.context import View
 from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reader import ReadError, remaining_claim
 from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.writes import CloseNode, EvictDeadPod, EvictPods, ReopenNode, Write
 from hooks.rotation.reports.closing_events import closed_events, reopened_event
@@ -140,10 +139,10 @@ def _claims_that_go_back(view: View) -> Iterator[str]:
 def _keeps_closed(view: View, name: str, node: Node) -> bool:
     """Return whether the move of the named NodeClaim, or its return, keeps the Node closed."""
     try:
-        claim = view.reader.claim(name)
-        if claim is None or claim.deleting:
+        claim = remaining_claim(view.reader, name)
+        if claim is None:
             return False
-        if claim.is_moving and isinstance(claim.move, MoveState) and node.name in claim.move.closed:
+        if claim.is_moving and node.name in claim.progress.closed:
             return True
         # A successor in this NodePool can belong to another NodePool's move, which stores the return there.
         other = None if claim.pool in {"", view.pool.name} else view.reader.pool(claim.pool)
@@ -181,7 +180,7 @@ def _is_healing_current(view: View) -> bool:
 
 
 def _for_halt(view: View) -> Iterator[tuple[str, Closing]]:
-    for name in faulty_nodes(view.pool, view.governance.policy):
+    for name in faulty_nodes(view.pool, view.policy):
         node = view.node_named(name)
         if (node is not None and node.closed) or _is_still_faulty(view, name):
             yield name, Closing(Purpose.HALT)
@@ -194,5 +193,5 @@ def _is_still_faulty(view: View, node: str) -> bool:
     with suppress(ReadError):
         # The request can show a halt that has already ended.
         pool = view.reader.pool(view.pool.name)
-        return pool is not None and node in faulty_nodes(pool, view.governance.policy)
+        return pool is not None and node in faulty_nodes(pool, view.policy)
     return False

@@ -30,7 +30,6 @@ from hooks.rotation.model.decision import (
     delay_until_next_sync,
 )
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
-from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import ReadError
@@ -69,7 +68,7 @@ class JobsPlan:
 def plan_for_jobs(view: View, decision: Decision, closed: list[Node]) -> JobsPlan:
     """Return the plan for the NodePool. ``closed`` are the closed Nodes that have no other reason to be."""
     governed = view.governed
-    jobs = None if governed is None else governed.policy.jobs
+    jobs = view.policy.jobs
     busy = [] if jobs is None or jobs.close_before else _held_up_by_jobs(view, decision)
     needed = closed or busy or (jobs is not None and jobs.close_before)
     # The response to a delete removes the placeholder Pod, and must not be delayed.
@@ -89,8 +88,8 @@ def _taking_pods_back(view: View, decision: Decision, closed: list[Node]) -> lis
     found = []
     for claim in filter(None, map(view.claim_of, closed)):
         # The request does not show yet what this sync stores.
-        move = decision.move if decision.move and decision.claim == claim.name else claim.move
-        if isinstance(move, MoveState) and not move.is_advancing:
+        move = decision.move if decision.move and decision.claim == claim.name else claim.progress
+        if not move.is_advancing:
             found.append(claim.node_name)
     return found
 

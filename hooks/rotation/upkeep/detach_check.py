@@ -28,8 +28,8 @@ _PDB_REASONS: Final = frozenset({Reason.DISRUPTION_NOT_ALLOWED, Reason.DRAIN_CAN
 def review_detach_check(view: View, decision: Decision) -> Upkeep:
     """Return the change that records the obstacles on the nodes just skipped, and forgets ended ones."""
     pool = view.pool
-    policy = view.governance.policy
-    if policy is None or not policy.safety.detaches:
+    policy = view.policy
+    if not policy.safety.detaches:
         return Upkeep({names.DETACH_CHECK: None} if pool.detach_check else {})
     known = pool.detach_obstacles
     found: dict[str, str] = {}

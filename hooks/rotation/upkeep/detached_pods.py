@@ -17,9 +17,8 @@ from hooks.rotation.health.controllers import belongs_to
 from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.lane import Lane
-from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, Reader, ReadError
+from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, Reader, ReadError, remaining_claim
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.model.writes import RestorePod
@@ -62,12 +61,12 @@ def _is_healing(view: View) -> bool:
 
 def _workloads_in_move(reader: Reader, lane: Lane) -> list[Workload]:
     """Return the workloads of the lane's move, while that is running."""
-    claim = reader.claim(lane.anchor or "") if lane.moves_first else None
-    if claim is None or claim.deleting or not lane.delete_decided:
+    claim = (
+        remaining_claim(reader, lane.claim) if lane.moves_first and lane.delete_decided else None
+    )
+    if claim is None or claim.progress.ended:
         return []
-    if not isinstance(claim.move, MoveState) or claim.move.ended:
-        return []
-    return [each.workload for each in claim.move.workloads]
+    return [each.workload for each in claim.progress.workloads]
 
 
 def _left_behind(view: View) -> list[Pod]:

@@ -26,8 +26,7 @@ def check_permissions(view: View, reader: Reader, node: str) -> Changes:
 def review_permissions(view: View) -> Upkeep:
     """Return the changes that check a NodePool that has not passed yet, and the Warning about a failure."""
     pool = view.pool
-    policy = view.governance.policy
-    if policy is None or not policy.move_first:
+    if not view.policy.move_first:
         return Upkeep({names.MOVE_CHECK: None} if pool.move_check else {})
     if pool.move_check == names.MOVE_CHECK_PASSED:
         return Upkeep()

@@ -33,8 +33,8 @@ def review_successors(view: View, decision: Decision) -> Upkeep:
 def _is_stalled(view: View, reason: str) -> bool:
     """Return whether a node is past its drift deadline, and the rollout has come to a standstill."""
     pool = view.pool
-    policy = view.governance.policy
-    if policy is None or view.is_paused:
+    policy = view.policy
+    if view.is_paused:
         return False
     # Each of these shows that attempts do start.
     if view.obs.placeholders or pool.is_under_suspicion:

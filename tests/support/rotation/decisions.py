@@ -10,7 +10,7 @@ from hooks.cluster.reader import ApiReader
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reader import ReadFailure
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.reconcile import decide
 from hooks.sync.observe import observe_request
@@ -36,4 +36,4 @@ def decided(
 
 
 def refuse(*_: object) -> NoReturn:
-    raise ReadError("forbidden")
+    raise ReadFailure("forbidden")

@@ -34,6 +34,7 @@ def surge_deletion(claim: str, uid: str, policy: Policy, now: datetime) -> Delet
         uid=uid,
         mode=Mode.SURGE,
         policy=policy,
+        before_move=False,
         suspended=False,
         now=now,
         successor=None,

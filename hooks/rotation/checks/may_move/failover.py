@@ -20,7 +20,7 @@ from hooks.rotation.health.controllers import read_health, workloads_of_pods
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import Reader, ReadFailure
 
 FAILOVER_ADVICE: Final = (
     "Check that the database's replicas are healthy, and that its operator fails over when a node is"
@@ -93,9 +93,7 @@ def _role_budgets(reader: Reader, safety: Safety, claim: Claim) -> list[Budget]:
 def _failover_problems(reader: Reader, budget: Budget, node: str) -> list[str]:
     try:
         return list(_problems_of_role(reader, budget, node))
-    except ReadTimeoutError:
-        raise
-    except ReadError as error:
+    except ReadFailure as error:
         return [f"the Pods of PodDisruptionBudget {budget.key} cannot be checked ({error})"]
 
 

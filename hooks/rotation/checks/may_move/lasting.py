@@ -16,7 +16,7 @@ from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Autoscaler, Budget, Pod
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import Reader, ReadFailure
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.calendar import calendar_of
 from hooks.rotation.policy.schedule import deadline, drift_deadline, grace_of
@@ -90,9 +90,7 @@ def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget]) -> Outlook:
         return outlook_of_age(since, doubt)
     try:
         return LASTING if len(budgets) > 1 else _outlook_as_written(reader, budgets[0])
-    except ReadTimeoutError:
-        raise
-    except ReadError as error:
+    except ReadFailure as error:
         doubt = (
             f"noderotation cannot tell whether the PodDisruptionBudget will open (error: {error})"
         )

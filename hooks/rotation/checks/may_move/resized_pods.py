@@ -9,7 +9,7 @@ from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Container, Pod
 from hooks.rotation.model.quantity import Resources
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import Reader, ReadFailure
 from hooks.rotation.successor.pod_requests import max_resources, pod_skip_reason
 
 _KUBELET_WITHOUT_RESIZE: Final = re.compile(r"v1\.([12]\d|3[0-2])\.")
@@ -37,9 +37,7 @@ def _read_template(reader: Reader, pod: Pod) -> Mapping[str, Resources]:
     name = workload.name if is_deployment else pod.controller_name
     try:
         controller = reader.controller(pod.namespace, kind, name)
-    except ReadTimeoutError:
-        raise
-    except ReadError:
+    except ReadFailure:
         return {}
     return {} if controller is None else controller.template_requests
 

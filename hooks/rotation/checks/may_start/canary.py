@@ -91,8 +91,12 @@ def _hashes(pods: Iterable[Pod]) -> tuple[str, ...]:
 
 def running_canary(others: Iterable[Lane]) -> str | None:
     """Return the old NodeClaim's name if another lane rotates or verifies a canary, and otherwise None."""
-    records = (record for lane in others for record in (lane.to_verify, lane.verifying))
-    return next((record.claim for record in records if record is not None and record.canary), None)
+    return first_canary(record for lane in others for record in (lane.to_verify, lane.verifying))
+
+
+def first_canary(records: Iterable[VerificationRecord | None]) -> str | None:
+    """Return the old NodeClaim's name of the first record that is a canary's, or None."""
+    return next((record.claim for record in filter(None, records) if record.canary), None)
 
 
 def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
@@ -109,16 +113,16 @@ def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
         record = lane.verifying
         if record is not None and (record.canary or (is_surging_canary and record.pending)):
             return record.claim
-        if lane.to_verify is None or not (lane.to_verify.canary and lane.delete_decided):
+        if not (lane.record.canary and lane.delete_decided):
             continue
         # Two lanes can decide in the same sync. The lower lane then goes first, unless the other lane's
         # delete may have happened already.
         if (
             not is_decided_canary
             or lane.number < own.number
-            or _is_taken(reader, lane.to_verify.claim)
+            or _is_taken(reader, lane.record.claim)
         ):
-            return lane.to_verify.claim
+            return lane.record.claim
     return None
 
 

@@ -19,7 +19,11 @@ from hooks.rotation.health.controllers import identifying_labels, selector_of, w
 from hooks.rotation.health.groups import group_labels, repelled_pods
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY
-from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import (
+    LIST_LIMIT,
+    ListTooLongError,
+    ReadFailure,
+)
 from hooks.rotation.model.reasons import SkipReason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_requests import reschedulable_pods
@@ -34,9 +38,7 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
     try:
         blockers = (_blocker_among(candidate, *each) for each in _selectors(candidate))
         return next(filter(None, blockers), None) or _blocker_of_last_rotation(candidate)
-    except ReadTimeoutError:
-        raise
-    except ReadError as error:
+    except ReadFailure as error:
         unknown = health_unknown(f"the workloads on Node {candidate.claim.node_name}", error)
     last_chance = candidate.is_on_last_chance((unknown,))
     hazard = blocking_hazard((unknown,), policy, candidate.claim, now, last_chance=last_chance)

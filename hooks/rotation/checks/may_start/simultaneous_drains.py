@@ -42,9 +42,9 @@ def _end_of_own_head_start(rotation: Running, now: datetime) -> datetime:
             each.since for each in claim.move.workloads if each.since and not claim.move.closed
         )
         return min(max((claim.move.started, *turns)), now) + SHORT_RESYNC_DELAY + HEAD_START
-    if claim.state is not ClaimState.DRAINING or rotation.lane.to_verify is None:
+    if claim.state is not ClaimState.DRAINING:
         return ALWAYS
-    if not any(map(_is_recreated_late, rotation.lane.to_verify.workloads)):
+    if not any(map(_is_recreated_late, rotation.lane.record.workloads)):
         return ALWAYS
     # The request can show the state before it shows the deletion.
     return min(claim.deleting_since or now, now) + HEAD_START

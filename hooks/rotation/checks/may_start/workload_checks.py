@@ -38,8 +38,7 @@ def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
 def workloads_to_start_with(candidate: Candidate) -> frozenset[str]:
     """Return what the selected node's rotation reserves."""
     # Beside another NodePool's rotation, nobody could tell on whose image a Pod has failed.
-    is_canary = candidate.to_verify is not None and candidate.to_verify.canary
-    return hashes_in(candidate.workloads) if is_canary else candidate.workloads
+    return hashes_in(candidate.workloads) if candidate.is_canary else candidate.workloads
 
 
 def shares_still_have_room(candidate: Candidate, wanted: frozenset[str]) -> StartBlocker | None:

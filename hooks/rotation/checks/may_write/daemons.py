@@ -8,7 +8,11 @@ from hooks.rotation.health.controllers import REVISION_HASH_LABEL, ready_pods_to
 from hooks.rotation.health.revisions import revision_of
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import (
+    ListTooLongError,
+    Reader,
+    ReadFailure,
+)
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
@@ -33,9 +37,7 @@ def daemon_hazard(reader: Reader, claim: Claim, host: Node) -> Hazard | None:
                 else _belongs_on(reader, pod, host)
             )
         ]
-    except ReadTimeoutError:
-        raise
-    except ReadError as error:
+    except ReadFailure as error:
         unknown = health_unknown(f"the DaemonSets on Node {host.name}", error)
         return Hazard(unknown.reason, f"{unknown.detail}. {unknown.reason.traits.event_advice}")
     if not failing:

@@ -19,7 +19,7 @@ from hooks.rotation.model.durations import (
 )
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import Reader, ReadFailure
 from hooks.rotation.model.selectors import Selector, matches
 from hooks.rotation.model.services import Service
 from hooks.rotation.policy.schedule import (
@@ -135,9 +135,7 @@ def _find_obstacle(reader: Reader, node: Node, recently: datetime | None) -> Der
                     blocker=f"The drain waits until {_describe(service)} has a Ready endpoint on"
                     " another node in its load balancer"
                 )
-    except ReadTimeoutError:
-        raise
-    except ReadError as error:
+    except ReadFailure as error:
         why = (
             "noderotation could not check its Services. The ClusterRole noderotation-hooks must allow"
             " listing services and endpointslices, so apply manifests/hooks/rbac.yaml or upgrade the"

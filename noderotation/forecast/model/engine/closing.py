@@ -15,7 +15,7 @@ from hooks.rotation.checks.may_move.jobs import awaited_pods, is_awaited
 from hooks.rotation.checks.may_start.closing import can_add_nodes
 from hooks.rotation.model.durations import NEVER, add_clamped, known
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.policy import Jobs, Policy
+from hooks.rotation.model.policy import NO_POLICY, Jobs, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.state.closed_nodes import closed_since
@@ -127,7 +127,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
     """Yield the NodePool's closed Nodes."""
     jobs = (policy and policy.jobs) or Jobs()
     claims = {claim.node_name: claim.name for claim in obs.claims}
-    faulty = faulty_nodes(obs.pool, policy)
+    faulty = faulty_nodes(obs.pool, policy or NO_POLICY)
     healed = {claim.node_name for claim in claims_to_close(obs)}
     deleting = {claim.node_name for claim in obs.claims if claim.deleting}
     for node in (node for node in obs.nodes if node.closed):

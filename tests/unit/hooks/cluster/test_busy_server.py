@@ -47,7 +47,11 @@ def test_only_lists_ask_for_gzip(server: StandIn, connection: Connection) -> Non
 
 @pytest.mark.parametrize(
     ("body", "message"),
-    [(PAGE, "larger than 1 MiB"), (PAGE[:100], "incomplete"), (b"{}" * 9, "not valid gzip")],
+    [
+        (PAGE, "larger than 1048576 bytes"),
+        (PAGE[:100], "not a JSON object"),
+        (b"{}" * 9, "failed to decode"),
+    ],
     ids=["too large", "cut off", "invalid"],
 )
 def test_bad_compressed_data_is_an_error(
@@ -57,7 +61,7 @@ def test_bad_compressed_data_is_an_error(
     body: bytes,
     message: str,
 ) -> None:
-    monkeypatch.setattr(transport, "MAX_DECOMPRESSED_SIZE", 2**20)
+    monkeypatch.setattr(transport, "MAX_BODY_SIZE", 2**20)
     server.rules.append(lambda _: Reply(200, body, GZIP))
     with pytest.raises(Unavailable, match=message):
         names(connection)

@@ -15,7 +15,7 @@ from hooks.rotation.model.moves import FailedWorkload, MoveState, Return, Return
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Budget, Controller, Crash, Pod, Volume
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import LIST_LIMIT, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import LIST_LIMIT, ReadFailure, ReadTimeoutError
 from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verdicts import Cause
 from tests.support.objects.lanes import with_lane
@@ -368,7 +368,7 @@ def test_a_pod_that_has_died_during_another_workloads_move_waits_for_its_end(
     ("changes", "world", "words"),
     [
         ({}, UNDER_A_PDB | {"denial": "No"}, "PodDisruptionBudget refuses the eviction, and No"),
-        ({}, {"denial": ReadError("forbidden")}, "lacks the permission to evict"),
+        ({}, {"denial": ReadFailure("forbidden")}, "lacks the permission to evict"),
         ({}, {"denial": "No"}, "an admission webhook or policy denies"),
         ({"do_not_disrupt": "true"}, {}, "it has karpenter.sh/do-not-disrupt"),
         ({"assigned_at_creation": True}, {}, "only a drain can move it"),
@@ -403,7 +403,7 @@ def test_a_kept_pod_does_not_delay_the_healing_of_another_workload() -> None:
 
 
 @pytest.mark.parametrize(
-    "world", [{"error": ReadError("no")}, {"denial": ReadTimeoutError("late")}]
+    "world", [{"error": ReadFailure("no")}, {"denial": ReadTimeoutError("late")}]
 )
 def test_a_failed_read_decides_nothing(world: dict[str, Any]) -> None:
     found = diagnose(stopped("db-0"), **world)

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from hooks.rotation.model.reader import ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ReadError, ReadFailure, ReadTimeoutError
 from hooks.rotation.move.plan import plan_workloads
 from tests.support.rotation.health_objects import NOW, pod, reader_of
 
@@ -18,11 +18,11 @@ def planned(error: ReadError | None, *, can_retry: bool) -> list[str]:
 
 def test_the_workload_is_left_out_once_there_is_no_time_to_retry() -> None:
     assert planned(None, can_retry=False) == ["db"]
-    assert planned(ReadError("forbidden"), can_retry=False) == []
+    assert planned(ReadFailure("forbidden"), can_retry=False) == []
 
 
 @pytest.mark.parametrize(
-    ("error", "can_retry"), [(ReadError("forbidden"), True), (ReadTimeoutError("late"), False)]
+    ("error", "can_retry"), [(ReadFailure("forbidden"), True), (ReadTimeoutError("late"), False)]
 )
 def test_the_next_sync_tries_again(error: ReadError, *, can_retry: bool) -> None:
     with pytest.raises(type(error)):

@@ -14,7 +14,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node, Taint
 from hooks.rotation.model.observation import RotationSettings
 from hooks.rotation.model.pods import Pod, Volume
-from hooks.rotation.model.reader import ListTooLongError, ReadError
+from hooks.rotation.model.reader import ListTooLongError, ReadFailure
 from hooks.rotation.model.selectors import Requirement, Selector, matches
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.reports.events import pods_may_wait_events
@@ -158,7 +158,7 @@ class Around:
 
     def active_pods(self, namespace: str | None, selector: Selector, most: int) -> tuple[Pod, ...]:
         if self.pods is None:
-            raise ReadError(namespace)
+            raise ReadFailure(namespace)
         active = (each for each in self.pods if each.phase not in {"Succeeded", "Failed"})
         found = tuple(each for each in active if matches(selector, each.labels))
         if len(found) >= most:
