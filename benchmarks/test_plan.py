@@ -28,7 +28,7 @@ used = resource.getrusage(resource.RUSAGE_CHILDREN)
 unit = 1 if sys.platform == "darwin" else 1024
 print(used.ru_utime + used.ru_stime, used.ru_maxrss * unit / 1e6, file=sys.stderr)
 """
-COMMAND = "from noderotation.commands.main import main; main()"
+COMMAND = "import noderotation; noderotation.main()"
 COUNTING_COMMAND = f"""
 import atexit
 from noderotation.forecast.model.engine import simulation

@@ -160,7 +160,11 @@ TimeZoneName = Annotated[
 ]
 TimestampString = Annotated[
     str,
-    _Format(TIMESTAMP, 35, "must be an RFC 3339 time such as 2026-12-24T00:00:00Z"),
+    _Format(
+        TIMESTAMP,
+        35,
+        "must be an RFC 3339 time such as 2026-12-24T00:00:00Z (the start of that day)",
+    ),
     AfterValidator(_validate_timestamp),
     WithJsonSchema(
         {"type": "string", "format": "date-time", "maxLength": 35, "pattern": TIMESTAMP}

@@ -4,7 +4,6 @@ A command receives the flags as two objects: a :class:`Source` (what to read) an
 (what the forecast assumes).
 """
 
-import gc
 from functools import wraps
 from typing import Final
 
@@ -23,8 +22,6 @@ from noderotation.flags.values import MAX_DURATION, SECOND, duration_flag
 from noderotation.forecast.model.engine.event_queue import ForecastTooLarge
 from noderotation.forecast.model.engine.simulated_node import Assumptions
 
-_OBJECTS_BETWEEN_COLLECTIONS: Final = 100_000
-
 
 def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction: float) -> float:
     if not 0 <= fraction <= 1:
@@ -35,19 +32,14 @@ def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction
 
 
 def limited_forecast(command: Callback) -> Callback:
-    """Prepare for a large forecast, and report one that is too large to simulate as a usage error."""
+    """Report a forecast that is too large to simulate as a usage error."""
 
     @wraps(command)
     def wrapper(**values: object) -> None:
-        # A forecast keeps millions of objects, which the collector would otherwise scan again and again.
-        usual = gc.get_threshold()
-        gc.set_threshold(_OBJECTS_BETWEEN_COLLECTIONS)
         try:
             command(**values)
         except ForecastTooLarge as error:
             raise click.UsageError(f"{error} Choose a shorter period with --for.") from None
-        finally:
-            gc.set_threshold(*usual)
 
     return wrapper
 

@@ -14,7 +14,7 @@ from hooks import names
 from hooks.cluster.resources import UNFINISHED
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
-from hooks.rotation.model.reader import LIST_LIMIT
+from hooks.rotation.model.reader import LIST_LIMIT, Reader
 from hooks.rotation.model.selectors import Selector, format_selector
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.graceful_drain import DrainRules, Protection
@@ -129,6 +129,13 @@ class RecordingFleet(Fleet):
         self.asked.add(Query("Node", labels=f"{names.NODEPOOL_LABEL}={pool}"))
         self.asked.update(Query("Node", name=c.node_name) for c in claims if c.node_name)
         return super()._labelled_nodes(pool, claims)
+
+    @override
+    def once[*Asked, Answer](
+        self, count: Callable[[Reader, *Asked], Answer], *asked: *Asked
+    ) -> Answer:
+        # A cached answer would hide the reads behind it.
+        return count(self, *asked)
 
     @override
     def claim(self, name: str) -> Claim | None:

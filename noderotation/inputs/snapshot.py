@@ -241,7 +241,13 @@ def _build_fleet(
             Node(c.node_name, ready=True, do_not_disrupt=do_not_disrupt_by_pool.get(c.pool))
             for c in claims
         ]
-    index = PodIndex({node: tuple(pods_by_node[node]) for node in sorted(pods_by_node)})
+    controllers = {
+        (namespace, kind, name): controller
+        for _, kind in _CONTROLLER_TYPES
+        for (namespace, name), controller in by_kind[kind].items()
+    }
+    by_node = {node: tuple(pods_by_node[node]) for node in sorted(pods_by_node)}
+    index = PodIndex(by_node, controllers)
     budgets = (
         _with_status(budget, manifest, index)
         if (manifest := by_kind["without status"][key])
@@ -269,11 +275,7 @@ def _build_fleet(
             for kind in ("Job", "Pod")
             for (namespace, name), limit in by_kind[f"{kind} limit"].items()
         },
-        controllers={
-            (namespace, kind, name): controller
-            for _, kind in _CONTROLLER_TYPES
-            for (namespace, name), controller in by_kind[kind].items()
-        },
+        controllers=controllers,
     )
 
 

@@ -187,6 +187,10 @@ def read_pods(reader: Reader, workload: Workload, most: int = LIST_LIMIT) -> lis
 
     Raise ListTooLongError if ``most`` or more Pods have its labels.
     """
+    return list(reader.once(_read_pods, workload, most))
+
+
+def _read_pods(reader: Reader, workload: Workload, most: int) -> list[Pod]:
     selector = selector_of(reader, workload)
     listed = () if selector is None else reader.active_pods(workload.namespace, selector, most)
     pods = [_as_adopted(pod, workload) for pod in listed if not pod.deleting]
@@ -197,10 +201,11 @@ def read_pods(reader: Reader, workload: Workload, most: int = LIST_LIMIT) -> lis
 
 def _as_adopted(pod: Pod, workload: Workload) -> Pod:
     """Return the Pod with its ReplicaSet as the controller, if it has just been given back to that."""
-    replica_set = f"{workload.name}-{version_of(pod)}"
-    if pod.controller_kind or not pod.name.startswith(f"{replica_set}-"):
+    if pod.controller_kind or not pod.name.startswith(f"{workload.name}-{version_of(pod)}-"):
         return pod
-    return replace(pod, controller_kind="ReplicaSet", controller_name=replica_set)
+    return replace(
+        pod, controller_kind="ReplicaSet", controller_name=f"{workload.name}-{version_of(pod)}"
+    )
 
 
 def has_stopping_pod(reader: Reader, workload: Workload, now: datetime) -> bool:
@@ -221,6 +226,10 @@ def controller_of(reader: Reader, workload: Workload) -> Controller | None:
 
 def read_health(reader: Reader, workload: Workload) -> Health:
     """Return how many Pods the workload wants and has. A workload that has been deleted wants none."""
+    return reader.once(_read_health, workload)
+
+
+def _read_health(reader: Reader, workload: Workload) -> Health:
     if family := _family_of(reader, workload):
         return _read_family_health(reader, workload, family)
     if workload.labels is not None:

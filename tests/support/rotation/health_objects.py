@@ -1,6 +1,6 @@
 """Builds Pods and NodeClaims as literals, and serves them to the code that reads workload health."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, cast
@@ -72,6 +72,9 @@ class _Reader:
         if isinstance(self.scalers, ReadError):
             raise self.scalers
         return tuple(each for each in self.scalers if each.namespace == namespace)
+
+    def once(self, count: Callable[..., object], *asked: object) -> object:
+        return count(self, *asked)
 
     def claim(self, name: str) -> Claim | None:
         return next((each for each in self.claims if each.name == name), None)

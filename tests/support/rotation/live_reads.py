@@ -1,5 +1,6 @@
 """A rotation that is about to delete its node, as the guards read it from the API server."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
@@ -50,6 +51,9 @@ class Live:
     nodes: tuple[Node, ...] = (HOST,)
     pods: tuple[Pod, ...] = (POD,)
     on_nodes: dict[str, tuple[Pod, ...]] = field(default_factory=dict)
+
+    def once(self, count: Callable[..., object], *asked: object) -> object:
+        return count(self, *asked)
 
     def pool(self, name: str) -> Pool | None:
         return self.the_pool if self.the_pool and self.the_pool.name == name else None

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
+from typing import Any
 
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.pods import Budget, Controller, Pod
@@ -17,8 +18,15 @@ type ControllerKey = tuple[str, str, str]
 class PodIndex:
     """The Pods of a snapshot, grouped by namespace, by label and by controller."""
 
-    def __init__(self, by_node: Mapping[str, tuple[Pod, ...]]) -> None:
+    def __init__(
+        self,
+        by_node: Mapping[str, tuple[Pod, ...]],
+        controllers: Mapping[ControllerKey, Controller],
+    ) -> None:
         self.by_node = by_node
+        self.controllers = controllers
+        self.counted: dict[object, Any] = {}
+        """The answers of :meth:`hooks.rotation.model.reader.Reader.once`."""
         self._selected: dict[tuple[str | None, Selector], tuple[Pod, ...]] = {}
 
     @cached_property

@@ -63,8 +63,8 @@ BROKEN_PROMISES = (
         "up to parallelism rotations are in flight",
         "one_at_a_time",
         "rotation/state/lanes",
-        "else policy.parallelism",
-        "else policy.parallelism + 1",
+        ".in_force.parallelism)",
+        ".in_force.parallelism + 1)",
     ),
     Mutant(
         "the next is recreated only when the Pods run",

@@ -106,7 +106,7 @@ def test_the_longest_is_that_of_the_setting() -> None:
         return {"NODEROTATION_TOKEN_FILE": "token", "NODEROTATION_ROLLOUT_TIMEOUT": text}
 
     assert read_settings(given("24h")).rollout_timeout == MAX_ROLLOUT_TIMEOUT
-    with pytest.raises(SettingsError, match="at most 24h"):
+    with pytest.raises(SettingsError, match="from 1ms to 24h"):
         read_settings(given("24h1s"))
 
 

@@ -104,7 +104,7 @@ def test_a_misspelt_keyword_is_refused_with_a_hint() -> None:
     result = run("check --all", on(TWICE, ageThreshold="calender"), pool())
     assert result.exit_code == 1
     assert "'calender'" in result.stdout
-    assert "write calendar" in result.stdout.lower()
+    assert 'must be "auto", "calendar" or' in result.stdout
 
 
 @pytest.mark.parametrize(

@@ -492,7 +492,10 @@ def test_claims_of_other_pools_and_unknown_kinds_are_mentioned() -> None:
             ),
         ),
         (pool(), "Error: -: No RotationPolicy was found.\n"),
-        ("a: [\n", "Error: standard input: line 2, column 1: did not find expected node content\n"),
+        (
+            "a: [\n",
+            "Error: standard input: line 2, column 1: did not find expected node content.\n",
+        ),
     ],
 )
 def test_unreadable_input(text: str, problem: str) -> None:

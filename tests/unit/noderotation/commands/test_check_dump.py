@@ -20,4 +20,4 @@ def test_what_nodepools_share_is_said_once() -> None:
 def test_a_long_report_ends_with_the_fatal_finding_and_its_correction() -> None:
     invalid = policy(exclusions=[{"start": "2026-12-24T00:00:00Z", "end": "2026-12-31"}])
     lines = run("check --all", invalid, *(pool(f"p{n}") for n in range(24))).stdout.splitlines()
-    assert lines[-2].endswith("To include that whole day, write 2027-01-01T00:00:00Z.")
+    assert lines[-2].endswith("(the start of that day), but is '2026-12-31'.")

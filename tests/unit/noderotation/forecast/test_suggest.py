@@ -396,7 +396,7 @@ def test_the_flags_become_the_window() -> None:
     ("flags", "said"),
     [
         ("--days Mon-Fry", "'Mon-Fry' is not a list of days. Write, for example, Mon-Fri"),
-        ("--start 2am --end 05:00", "'2am' is not a time of day. Write \"02:00\"."),
+        ("--start 2am --end 05:00", "'2am' is not a time of day. Write HH:MM, for example 02:00."),
         ("--start 22:00", "Give both --start and --end"),
         ("--start 02:00 --end 02:00", "are both 02:00"),
         ("--timezone Berlin", "'Berlin' is not a known time zone. Write Europe/Berlin."),

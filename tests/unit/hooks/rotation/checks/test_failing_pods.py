@@ -18,7 +18,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import Reader, ReadFailure, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, Unrecovered, Workload
 from hooks.rotation.model.trial import Halt
@@ -163,7 +163,7 @@ def test_one_workload_that_counts_leaves_the_next_failure_time_to_show(
 
 
 def test_a_failed_read_stops_all_drains_and_is_quoted() -> None:
-    reader = reader_of(crashed("db-0"), error=ReadError("403 Forbidden"))
+    reader = reader_of(crashed("db-0"), error=ReadFailure("403 Forbidden"))
     blocker = blocker_of_any_drain(DEFAULT_POLICY, reader, on_trial(), NOW)
     assert blocker is not None
     assert blocker.reason is Reason.HEALTH_UNKNOWN

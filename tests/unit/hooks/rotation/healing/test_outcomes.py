@@ -14,7 +14,7 @@ from hooks.rotation.model.healing import EVICTION_TIME, Eviction
 from hooks.rotation.model.moves import MoveState, MovingWorkload, Return, Returns
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reader import ReadFailure
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import CloseNode, EvictDeadPod, ReopenNode
 from hooks.rotation.state.evictions import claims_to_close
@@ -107,7 +107,7 @@ def test_one_sync_closes_and_reopens_only_some_of_many_nodes() -> None:
         return sum(isinstance(write, kind) for write in decision.writes)
 
     assert written(CloseNode, pool=evicted(DECIDED)) == 25
-    assert written(CloseNode, pool=evicted(DECIDED), error=ReadError("no")) == 0
+    assert written(CloseNode, pool=evicted(DECIDED), error=ReadFailure("no")) == 0
     assert written(ReopenNode, closed=[each.name for each in claims]) == 25
 
 
@@ -145,7 +145,7 @@ def test_the_drifted_nodes_reopen_while_the_new_ones_are_faulty() -> None:
 
 def test_an_eviction_is_forgotten_when_it_can_no_longer_matter() -> None:
     def is_kept(eviction: Eviction, *claims: Claim) -> bool:
-        return bool(recorded(view_of((), evicted(eviction), claims=claims, error=ReadError())))
+        return bool(recorded(view_of((), evicted(eviction), claims=claims, error=ReadFailure())))
 
     yesterday = replace(DECIDED, at=NOW - 24 * HOUR)
     assert is_kept(EARLIER, CURRENT)

@@ -18,7 +18,7 @@ from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy
 from hooks.rotation.model.present import Action
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reader import ReadFailure
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import DriftProbe
 from hooks.rotation.model.selectors import Selector
@@ -205,7 +205,7 @@ def test_a_kept_pod_leaves_the_record_with_its_failure_its_drift_or_the_policy()
 
 
 def test_the_record_outlasts_a_failed_read_and_an_invalid_policy() -> None:
-    assert healing_after(unable_to_delete(error=ReadError("refused"))) == KEPT
+    assert healing_after(unable_to_delete(error=ReadFailure("refused"))) == KEPT
     assert healing_after(unable_to_delete(policy=InvalidPolicy("api", (), Selector()))) == KEPT
 
 

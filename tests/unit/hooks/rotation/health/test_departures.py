@@ -6,7 +6,7 @@ import pytest
 
 from hooks.rotation.health.departures import find_departures
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ReadFailure, ReadTimeoutError
 from hooks.rotation.model.records import Workload
 from tests.support.rotation.health_objects import LAST_WEEK, reader_of
 from tests.support.rotation.moved import moved, rotation
@@ -47,7 +47,7 @@ def test_the_pods_that_stand_for_a_departure(pods: tuple[Pod, ...], expected: li
 
 
 def test_a_workload_that_cannot_be_read_is_not_awaited() -> None:
-    reader = reader_of(moved("db-0"), error=ReadError("forbidden"))
+    reader = reader_of(moved("db-0"), error=ReadFailure("forbidden"))
     assert find_departures(reader, RECORD, "old", {"new"}) == []
 
 

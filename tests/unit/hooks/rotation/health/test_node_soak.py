@@ -15,7 +15,7 @@ from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Crash, Pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ReadError, ReadFailure, ReadTimeoutError
 from tests.support.rotation.drift_soak import POLICY, POOL, SOAK, drifted, node
 from tests.support.rotation.health_objects import LAST_WEEK, MINUTE, NOW, pod, reader_of
 from tests.support.rotation.moved import trial
@@ -115,7 +115,7 @@ def test_a_node_that_cannot_be_checked_has_not_soaked() -> None:
     leaders = [pod(f"app{n}-1", f"new-{n}", ready_since=LAST_WEEK) for n in range(4)]
     excused = [*(stillborn(f"app{n}-0", node=f"new-{n}") for n in range(4)), *leaders]
     assert not must_wait(excused)
-    assert must_wait(excused, error=ReadError("refused"))
+    assert must_wait(excused, error=ReadFailure("refused"))
     with pytest.raises(ReadTimeoutError):
         must_wait(excused, error=ReadTimeoutError("late"))
 

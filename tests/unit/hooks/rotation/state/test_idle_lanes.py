@@ -4,6 +4,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.lanes import parse_lanes
+from hooks.rotation.model.policy import NO_POLICY
 from hooks.rotation.state.annotations import clear_idle_lanes
 from tests.support.rotation.health_objects import NOW
 
@@ -18,4 +19,4 @@ def test_lane_1_gets_a_later_time_unless_its_own_is_invalid(
     first: str, inherited: str | None
 ) -> None:
     lanes = parse_lanes({names.LAST_ROTATION_AT: first, f"lane-2.{names.LAST_ROTATION_AT}": ENDED})
-    assert clear_idle_lanes(lanes, None, NOW).get(names.LAST_ROTATION_AT) == inherited
+    assert clear_idle_lanes(lanes, NO_POLICY, NOW).get(names.LAST_ROTATION_AT) == inherited

@@ -15,7 +15,7 @@ from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ReadFailure, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, Revision, Workload
 from hooks.rotation.model.trial import Trial
@@ -169,7 +169,7 @@ def test_the_first_service_sets_the_start_of_the_soak_once() -> None:
 
 def test_a_failed_read_keeps_the_successor_on_trial_and_is_reported() -> None:
     review = Review(judged=(rotation(workloads=(DB,)),))
-    found = reviewed(None, crashed("db-0"), review=review, error=ReadError("403 Forbidden"))
+    found = reviewed(None, crashed("db-0"), review=review, error=ReadFailure("403 Forbidden"))
     assert found.trial == Trial(ROLLOUT, GOOD, NEW, ("new",))
     assert [each.reason for each in found.upkeep.events] == [Reason.HEALTH_UNKNOWN]
 
@@ -179,8 +179,8 @@ def test_a_sync_without_time_keeps_the_trial() -> None:
 
 
 def test_no_workload_is_read_without_a_trial_or_without_a_failing_pod() -> None:
-    assert reviewed(None, crashed("db-0"), claims=[FIRST], error=ReadError()) == TrialReview(None)
-    assert reviewed(trial(), moved("db-0"), error=ReadError()).upkeep.events == ()
+    assert reviewed(None, crashed("db-0"), claims=[FIRST], error=ReadFailure()) == TrialReview(None)
+    assert reviewed(trial(), moved("db-0"), error=ReadFailure()).upkeep.events == ()
 
 
 # --- The annotations. ---

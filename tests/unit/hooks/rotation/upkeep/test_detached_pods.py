@@ -17,7 +17,7 @@ from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.pods import Controller, Pod
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reader import ReadFailure
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import RestorePod
 from hooks.rotation.upkeep.detached_pods import with_detached_pods
@@ -104,7 +104,7 @@ def test_the_mark_stays_until_the_last_pod_is_back() -> None:
 
 
 def test_a_failed_read_keeps_the_mark_and_gives_nothing_back() -> None:
-    assert sweep([SERVING], MARKED, error=ReadError("no")) == IDLE
+    assert sweep([SERVING], MARKED, error=ReadFailure("no")) == IDLE
 
 
 def test_only_the_last_lane_looks_but_each_gives_back_the_spare_pods_of_its_move() -> None:
