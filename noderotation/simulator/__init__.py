@@ -4,8 +4,7 @@ Production never imports this package; the demo and the tests do. A run goes lik
 
 ``cluster``     Kubernetes, Karpenter and Metacontroller in memory, on a virtual clock. Of the hooks it
                 knows the names only, so that it can't prove our belief with itself.
-``hookserver``  the applications of :mod:`hooks` in this process, as that cluster's hook servers;
-                ``wsgiserver`` carries them.
+``in_process``  connects the applications of :mod:`hooks` to that cluster.
 ``recording``   the history of the cluster's objects, in the form in which the verdict reads it.
 ``verdict``     judges such a history, of this cluster or of a real one, and imports nothing else of ours.
 ``demo``        ``noderotation demo``: all of this before an onlooker's eyes.

@@ -1,6 +1,6 @@
 """The objects from ``manifests/`` that an installation adds to the demo's cluster.
 
-The servers do not run as Pods of this cluster. :mod:`noderotation.simulator.hookserver` runs them instead.
+The servers do not run as Pods of this cluster. They run in the demo's own process.
 """
 
 import base64
@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from hooks import names
 from noderotation.shipped import shipped_objects
 from noderotation.simulator.cluster.objects import Obj
-from noderotation.simulator.hookserver import WEBHOOK_PATH
+from noderotation.simulator.in_process import WEBHOOK_PATH
 
 SERVICE: Final = (names.NAMESPACE, names.EVICTION_SERVER, 8443)
 """Namespace, name and port of the Service that the API server calls before each eviction."""

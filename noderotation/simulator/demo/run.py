@@ -4,15 +4,17 @@ A night of rotations is followed by a bad image. The scenario ``faults`` injects
 Pacing only adds real time for the viewer, and never changes what happens in the cluster.
 """
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
-from hashlib import sha256
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Final
 
 from hooks import names
+from hooks.wiring import build_eviction_app, build_hook_app
 from noderotation.simulator.cluster.embedded import RestlessError
 from noderotation.simulator.cluster.objects import annotations_of
 from noderotation.simulator.cluster.store.kinds import NODEPOOLS
@@ -28,7 +30,13 @@ from noderotation.simulator.demo.report import Report, report
 from noderotation.simulator.demo.rows import State
 from noderotation.simulator.demo.scenario import Scenario
 from noderotation.simulator.demo.shop import create, shop_cluster
-from noderotation.simulator.hookserver import EvictionServer, HookServer
+from noderotation.simulator.in_process import (
+    DirectTransport,
+    connect_to,
+    hook_settings,
+    response_of,
+    webhook_settings,
+)
 from noderotation.simulator.recording import changes_of
 from noderotation.simulator.verdict.case import Case, OperatorMark
 from noderotation.simulator.verdict.checks import (
@@ -47,13 +55,11 @@ AFTERMATH: Final = timedelta(minutes=20)
 """How long the cluster keeps running after the last rotation. This is longer than the policy's
 cooldownAfter, so that a new node that is mistaken for an old one would be rotated."""
 AT_THE_LATEST: Final = schedule.ALL_EXPIRED
-TIMED_OUT: Final = "Client.Timeout exceeded"
-"""The text in Metacontroller's Event about a hook that does not answer."""
-MOST_UNANSWERED: Final = 6
-"""The number of hook calls that may time out before the demo ends. Each takes ten real seconds, so hooks
-that hang would take hours. The number is higher than :mod:`noderotation.simulator.verdict.calls` forgives."""
+TOKEN: Final = "known-only-inside-this-process"  # noqa: S105
+HOST: Final = "https://noderotation.invalid"
+"""The address of both servers. They are called as functions, so nothing is sent there."""
 UNTOLD: Final = frozenset({"Secret", "DecoratorController", "CompositeController"})
-"""The kinds that are left out of the history, because they contain the token or this run's port."""
+"""The kinds that are left out of the history, because they contain or name the token."""
 PROMISED: Final = (*ANSWERS, *SUPPOSED, *ROOM, *SINGLETONS)
 """The checks that the verdict runs in addition to its standard checks."""
 SETTINGS: Final = {
@@ -103,12 +109,12 @@ class Demo:
         self._pacer = Pacer(self._progress, screen, pace)
         self._pacer.slows_first_rotation = not has_faults
         self._over_since: datetime | None = None
-        self._unanswered = 0
 
     def run(self) -> Outcome:
         """Run all parts of the scenario, and then the same NodePool with Karpenter alone."""
-        with self._hooks() as server, self._screen:
-            self._cluster.at(schedule.INSTALLED, partial(self._install, server))
+        with TemporaryDirectory(prefix="noderotation-") as folder, self._screen:
+            self._serve(Path(folder))
+            self._cluster.at(schedule.INSTALLED, self._install)
             end = self._play()
             if end.verdict.is_pass:
                 end = replace(end, comparison=self._compare())
@@ -127,7 +133,7 @@ class Demo:
             update = ImageUpdate(self._cluster.store, self._cluster.at, self._say)
             self._watch(WATCH_WAY_BACK)
             self._progress.windows += (schedule.IMAGE_WINDOW,)
-            self._go_on(lambda: self._unanswered > MOST_UNANSWERED or update.is_over())
+            self._go_on(update.is_over)
             case = Case(self.history, manifests.POOL, self.marks)
             move = move_outcome(case)
             verdict = replace(verdict, violations=tuple(judge_way_back(case)))
@@ -162,7 +168,7 @@ class Demo:
                 if self._cluster.step():
                     continue
                 self._look()
-                # _say cannot pause, because it may run inside a hook's API call, which would time out.
+                # _say cannot pause, because it may run inside a hook's API call, whose time is limited.
                 self._pacer.pause_for_announcements()
                 before = self._cluster.clock.now()
                 self._cluster.jump(AT_THE_LATEST)
@@ -175,8 +181,6 @@ class Demo:
             self._progress.see(change)
             if change.kind not in UNTOLD:
                 self._history.append(change)
-            if change.kind == "Event" and TIMED_OUT in change.object.get("message", ""):
-                self._unanswered += 1
         self._progress.move_to(self._cluster.clock.now())
         self._screen.show(self._progress)
 
@@ -186,8 +190,6 @@ class Demo:
         self._screen.show(self._progress)
 
     def _is_over(self) -> bool:
-        if self._unanswered > MOST_UNANSWERED:
-            return True
         now = self._cluster.clock.now()
         rows = self._progress.rows.values()
         done = bool(rows) and all(row.state in {State.REPLACED, State.LOST} for row in rows)
@@ -200,22 +202,17 @@ class Demo:
 
     # --- Building ---
 
-    @contextmanager
-    def _hooks(self) -> Iterator[HookServer]:
-        # The token derives from the seed, so that runs are repeatable. It is valid only for this demo.
-        token = sha256(f"noderotation demo {self._seed}".encode()).hexdigest()
+    def _serve(self, folder: Path) -> None:
         cluster, now = self._cluster, self._cluster.clock.now
-        with cluster.api_server() as api_server, cluster.api_server() as other_api_server:
-            server = HookServer(api_server, now, token=token, settings=SETTINGS)
-            try:
-                with server, EvictionServer(other_api_server, now, settings=SETTINGS) as webhook:
-                    cluster.services[SERVICE] = webhook.url
-                    yield server
-            finally:
-                cluster.close()
+        api = connect_to(partial(response_of, cluster.api_server()))
+        hooks = build_hook_app(hook_settings(folder, TOKEN, SETTINGS), api, now)
+        webhook = build_eviction_app(webhook_settings(folder, SETTINGS), api, now)
+        cluster.metacontroller.dial = partial(DirectTransport, hooks)
+        cluster.webhooks.dial = partial(DirectTransport, webhook)
+        cluster.services[SERVICE] = HOST
 
-    def _install(self, server: HookServer) -> None:
-        create(self._cluster, self._policy, *installation(server.url, server.token))
+    def _install(self) -> None:
+        create(self._cluster, self._policy, *installation(HOST, TOKEN))
         self._say(
             "The cluster, Karpenter and the clock are simulated. noderotation runs its real code."
         )

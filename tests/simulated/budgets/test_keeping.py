@@ -13,7 +13,7 @@ from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.state.records import to_annotation
 from noderotation.simulator.cluster.metacontroller.webhook import Reply
 from noderotation.simulator.cluster.objects import name_of
-from tests.support.api.in_process import response_of
+from noderotation.simulator.in_process import response_of
 from tests.support.scenarios.managed_budgets import (
     DAY,
     DEFAULT,

@@ -14,7 +14,7 @@ from hooks.protocol.history import parse_node_inventory
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.sync.history import HistoryWriter
-from tests.support.api.in_process import connect_to
+from noderotation.simulator.in_process import connect_to
 from tests.support.history.sightings import CLAIM, at, seen
 from tests.support.history.stage import FORBIDDEN, HistoryStage
 

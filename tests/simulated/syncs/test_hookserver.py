@@ -14,11 +14,12 @@ from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.httpapi import ApiServer
 from noderotation.simulator.cluster.store import kinds
 from noderotation.simulator.cluster.store.store import ObjectStore
-from noderotation.simulator.hookserver import WEBHOOK_PATH, EvictionServer, HookServer
-from noderotation.simulator.wsgiserver import WsgiServer
+from noderotation.simulator.in_process import WEBHOOK_PATH
 from tests.support.objects.scene import idle
 from tests.support.real.e2e.processes import free_ports
 from tests.support.scenarios.interposer import Interposer, Rule
+from tests.support.simulator.hookserver import EvictionServer, HookServer
+from tests.support.simulator.wsgiserver import WsgiServer
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import StartResponse, WSGIEnvironment

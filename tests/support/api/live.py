@@ -21,8 +21,8 @@ from noderotation.simulator.cluster.httpapi.server import ApiServer
 from noderotation.simulator.cluster.httpapi.subresources import evictions
 from noderotation.simulator.cluster.store.identity import copied
 from noderotation.simulator.cluster.store.kinds import SERVED
+from noderotation.simulator.in_process import UNUSED_POOL, connect_to, response_of
 from tests.support.api.editable_store import EditableStore, Objects, key_of, target_of
-from tests.support.api.in_process import UNUSED_POOL, connect_to, response_of
 
 Json = dict[str, Any]
 

@@ -3,8 +3,8 @@
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app
 from noderotation.simulator.demo import installation
-from noderotation.simulator.wsgiserver import WsgiServer
 from tests.support.drain.webhook_files import FILES
+from tests.support.simulator.wsgiserver import WsgiServer
 from tests.support.soak.lanes.direct import DirectStage
 
 

@@ -30,7 +30,6 @@ from noderotation.simulator.cluster.store.kinds import (
     SERVED,
 )
 from noderotation.simulator.demo.installation import SERVICE, installation
-from noderotation.simulator.hookserver import EvictionServer, HookServer
 from noderotation.simulator.recording import changes_of
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.checks import violations
@@ -39,6 +38,7 @@ from noderotation.simulator.verdict.singletons import ready_endpoint_remains, re
 from tests.support.real.e2e.processes import free_ports
 from tests.support.simulator.cluster.controllers.worlds import workload
 from tests.support.simulator.cluster.httpapi.client import MERGE_PATCH, Client
+from tests.support.simulator.hookserver import EvictionServer, HookServer
 
 START: Final = datetime(2026, 11, 30, 9, tzinfo=UTC)
 PROMISES: Final = (ready_pod_remains, ready_endpoint_remains, one_rollout_each, tracking_ends)

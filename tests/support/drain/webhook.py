@@ -13,7 +13,7 @@ from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app
-from noderotation.simulator.hookserver import WEBHOOK_PATH
+from noderotation.simulator.in_process import WEBHOOK_PATH
 from tests.support.api.kubeconfigs import kubeconfig
 from tests.support.api.live import Json
 from tests.support.drain.webhook_files import FILES

@@ -1,7 +1,7 @@
 """The hook server on the embedded cluster, and the proxy between it and the API server.
 
 Owns its lives: each has an API server of its own. Leaves the hook server itself to
-:mod:`noderotation.simulator.hookserver`.
+:mod:`tests.support.simulator.hookserver`.
 """
 
 import secrets
@@ -10,9 +10,9 @@ from datetime import timedelta
 
 from noderotation.simulator.cluster.embedded import EmbeddedCluster
 from noderotation.simulator.cluster.httpapi import ApiServer
-from noderotation.simulator.hookserver import HookServer
 from tests.support.real.e2e.processes import free_ports
 from tests.support.scenarios.interposer import Interposer, Rule
+from tests.support.simulator.hookserver import HookServer
 
 STARTING = 2.0
 """Seconds until a program that is started does anything: the hook server, or a command."""

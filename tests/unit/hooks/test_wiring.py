@@ -11,7 +11,7 @@ from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app, build_hook_app
-from noderotation.simulator.hookserver import WEBHOOK_PATH
+from noderotation.simulator.in_process import WEBHOOK_PATH
 from tests.support.api.kubeconfigs import kubeconfig
 from tests.support.drain.webhook_files import FILES
 from tests.support.hook_calls.fixtures import DEPLOYMENT, EVICTION, ROTATIONPOLICY, load

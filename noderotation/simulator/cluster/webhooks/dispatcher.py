@@ -6,11 +6,13 @@ are called at once, here one after the other.
 """
 
 import logging
+from functools import partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 from uuid import UUID, uuid5
 
 from noderotation.simulator.cluster.errors import ApiError, HookCallError
+from noderotation.simulator.cluster.metacontroller.hooks import Dial
 from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport
 from noderotation.simulator.cluster.store.apierrors import bad_request
 from noderotation.simulator.cluster.webhooks.configurations import Webhook, webhooks_about
@@ -51,6 +53,7 @@ class Dispatcher:
         self._services = services
         self._transports: dict[str, HttpTransport] = {}
         self._reviews = 0
+        self.dial: Dial = partial(HttpTransport, headers=_HEADERS)
 
     def check(self, request: AdmissionRequest) -> tuple[str, ...]:
         """Return the warnings of all; raises ApiError as the first one that refuses wants it."""
@@ -106,7 +109,7 @@ class Dispatcher:
         url = f"{base}{service.path}?timeout={webhook.timeout}s"
         found = self._transports.get(url)
         if found is None:
-            found = self._transports[url] = HttpTransport(url, webhook.timeout, "", _HEADERS)
+            found = self._transports[url] = self.dial(url, webhook.timeout, "")
         return found
 
 

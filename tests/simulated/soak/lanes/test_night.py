@@ -15,7 +15,6 @@ from noderotation.simulator.cluster.controllers.kubelets import STOP_AFTER
 from noderotation.simulator.cluster.metacontroller.webhook import Reply
 from noderotation.simulator.cluster.objects import name_of
 from noderotation.simulator.demo.installation import DRAIN, SERVICE, controller, webhook
-from noderotation.simulator.hookserver import EvictionServer
 from noderotation.simulator.verdict.lifecycle import one_new_node_each
 from noderotation.simulator.verdict.queries import anchors, is_ready, verifications
 from noderotation.simulator.verdict.rotations import most_at_once
@@ -26,6 +25,7 @@ from tests.support.scenarios.manifests import NAMESPACE, Shape, lodgers
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy
 from tests.support.scenarios.stage import Object
 from tests.support.scenarios.wishes import apart_from
+from tests.support.simulator.hookserver import EvictionServer
 from tests.support.soak.lanes.direct import DirectStage
 
 NODES = int(os.environ.get("NODEROTATION_NODES", "12"))

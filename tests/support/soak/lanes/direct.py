@@ -18,7 +18,7 @@ from hooks.cluster.connection import JSON, Connection
 from hooks.settings import read_settings
 from hooks.wiring import build_hook_app, prepare_cluster
 from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport, Reply
-from tests.support.api.in_process import connect_to, response_of
+from noderotation.simulator.in_process import connect_to, response_of
 from tests.support.scenarios.embedded_hooks import TOKEN
 from tests.support.scenarios.embedded_stage import EmbeddedStage
 

@@ -21,7 +21,7 @@ from click.testing import CliRunner, Result
 
 import hooks
 from noderotation.commands.main import group
-from noderotation.simulator.hookserver import WEBHOOK_PATH
+from noderotation.simulator.in_process import WEBHOOK_PATH
 from tests.support.api.kubeconfigs import kubeconfig
 from tests.support.api.standin import StandIn, status_of
 from tests.support.checkout import FIXTURES

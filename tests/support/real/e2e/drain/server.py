@@ -14,7 +14,7 @@ from typing import Final
 import yaml
 
 from hooks import names
-from noderotation.simulator.hookserver import WEBHOOK_PATH
+from noderotation.simulator.in_process import WEBHOOK_PATH
 from tests.support.checkout import ROOT
 from tests.support.drain.webhook_files import TOKEN_FILE
 from tests.support.real.e2e.api import Object

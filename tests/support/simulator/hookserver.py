@@ -1,4 +1,4 @@
-"""The hook server of a demo or a trial, and that of its webhook: the true applications, in this process.
+"""The hook server of a test, and that of its webhook: the true applications, in this process.
 
 Owns their connections to the embedded cluster, their clock, and their sudden death. The applications
 are those that :mod:`hooks.wiring` makes for production; only the server around each is a small one
@@ -12,20 +12,17 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
-from typing import Final, Self, override
+from typing import Self, override
 
-from hooks import names
 from hooks.app.routes import WsgiApp
 from hooks.cluster.connection import Connection, connect
 from hooks.cluster.credentials import unauthenticated_access
 from hooks.cluster.errors import OutOfTime
-from hooks.settings import Only, Settings, read_settings
+from hooks.settings import Settings
 from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster
 from noderotation.simulator.cluster.httpapi import ApiServer
-from noderotation.simulator.wsgiserver import WsgiServer
-
-WEBHOOK_PATH: Final = f"{names.ADMISSION_EVICTION}/simulated"
-"""The path of the simulated webhook. Its last part is the token."""
+from noderotation.simulator.in_process import hook_settings, webhook_settings
+from tests.support.simulator.wsgiserver import WsgiServer
 
 
 class _InProcess(ABC):
@@ -132,15 +129,7 @@ class HookServer(_InProcess):
 
     @override
     def _read(self, folder: Path, given: dict[str, str]) -> Settings:
-        file = folder / "token"
-        file.write_text(self.token, encoding="ascii")
-        return read_settings(
-            {
-                "NODEROTATION_TOKEN_FILE": str(file),
-                "NODEROTATION_NAMESPACE": names.NAMESPACE,
-                **given,
-            }
-        )
+        return hook_settings(folder, self.token, given)
 
     @override
     def _serving(self, settings: Settings, connection: Connection, port: int) -> WsgiServer:
@@ -157,12 +146,7 @@ class EvictionServer(_InProcess):
 
     @override
     def _read(self, folder: Path, given: dict[str, str]) -> Settings:
-        unused = {
-            f"NODEROTATION_TLS_{which}_FILE": str(folder / which) for which in ("CERT", "KEY")
-        }
-        (folder / "token").write_text(WEBHOOK_PATH.rpartition("/")[2], encoding="ascii")
-        token = {"NODEROTATION_TOKEN_FILE": str(folder / "token")}
-        return read_settings(unused | token | given, Only.EVICTION)
+        return webhook_settings(folder, given)
 
     @override
     def _serving(self, settings: Settings, connection: Connection, port: int) -> WsgiServer:
