@@ -11,18 +11,13 @@ from datetime import UTC, datetime, timedelta
 from enum import Enum
 from typing import Final
 
+from hooks.rotation.model.nodes import Taint
+from hooks.rotation.model.parsed import Malformed, ParsedTime
+from hooks.rotation.model.pods import Toleration
+
 LONG_AGO: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 
-@dataclass(frozen=True, slots=True)
-class Malformed:
-    """An annotation value that is present but cannot be parsed. ``text`` is the original value."""
-
-    text: str
-
-
-type Stamp = datetime | Malformed | None
-"""A time from an annotation: a timezone-aware UTC time, Malformed if invalid, or None if missing."""
 type Span = timedelta | Malformed | None
 """A duration from an annotation: a timedelta of any sign, Malformed if invalid, or None if missing."""
 type Revision = int | Malformed | None
@@ -71,24 +66,6 @@ class Owner:
     name: str
     uid: str
     controller: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class Toleration:
-    """One toleration of a Pod. An empty key, an empty effect or a value of None matches anything."""
-
-    key: str = ""
-    effect: str = ""
-    value: str | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class Taint:
-    """One taint of a Node. A cordon is represented as the node.kubernetes.io/unschedulable taint."""
-
-    key: str
-    effect: str = "NoSchedule"
-    value: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -195,7 +172,7 @@ class Deployment:
     """Whether the Pod template sets nodeName, so that new Pods bypass the scheduler."""
     shares_node: bool = False
     """Whether a required Pod affinity keeps the Deployment's Pods together on one node."""
-    last_restart: Stamp = None
+    last_restart: ParsedTime = None
     """The Pod template's kubectl.kubernetes.io/restartedAt annotation, regardless of who wrote it."""
     selector: str = ""
     """The Deployment's spec.selector, in the syntax of a list request."""
@@ -220,9 +197,9 @@ class Deployment:
     """Why the Deployment cannot create a Pod, from its ReplicaFailure condition."""
     # annotations
     revision: Revision = None
-    restarted_at: Stamp = None
+    restarted_at: ParsedTime = None
     """The ``restarted-at`` annotation: when the webhook requested a rollout for a waiting eviction."""
-    rolled_for: Stamp = None
+    rolled_for: ParsedTime = None
     """The ``rolled-for`` annotation: the time of the last rollout request that has had its rollout.
 
     The annotation is set when the rollout starts, or when the webhook decides to wait for a rollout
@@ -234,7 +211,7 @@ class Deployment:
     The annotation stays after the request ends, unless the request was withdrawn before its rollout
     started.
     """
-    withdrawn_at: Stamp = None
+    withdrawn_at: ParsedTime = None
     """The ``withdrawn-at`` annotation: when a rollout request last ended before its rollout started."""
     rollout_timeout: Span = None
     kept_pod: KeptPod = KeptPod()

@@ -8,7 +8,8 @@ draining Node.
 from typing import Final
 
 from hooks import names
-from hooks.drain.model import Deployment, Node, Pod, Taint, Toleration
+from hooks.drain.model import Deployment, Node, Pod
+from hooks.rotation.model.nodes import Taint
 
 CORDON: Final = Taint("node.kubernetes.io/unschedulable")
 SPOT_INTERRUPTED: Final = "SpotInterrupted"
@@ -50,7 +51,7 @@ def can_schedule_on_draining_node(deployment: Deployment, pod: Pod, node: Node) 
         # taint that blocks scheduling.
         deployment.pinned
         or all(
-            any(_tolerates(toleration, taint) for toleration in pod.tolerations)
+            any(each.covers(taint.key, taint.effect, taint.value) for each in pod.tolerations)
             for taint in blocking_taints
         )
     )
@@ -65,11 +66,3 @@ def scheduling_advice(deployment: Deployment) -> str:
 
 def _is_draining(node: Node) -> bool:
     return any(taint.key in _DRAIN_TAINT_KEYS for taint in node.taints)
-
-
-def _tolerates(toleration: Toleration, taint: Taint) -> bool:
-    return (
-        toleration.key in {"", taint.key}
-        and toleration.effect in {"", taint.effect}
-        and toleration.value in {None, taint.value}
-    )

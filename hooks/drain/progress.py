@@ -16,7 +16,7 @@ from typing import Final
 from hooks import names
 from hooks.drain.consequences import describe_exclusive_volume, describe_obstacle, triggered_event
 from hooks.drain.facts import is_opted_out
-from hooks.drain.model import Deployment, DrainContext, Malformed, RemainingPod
+from hooks.drain.model import Deployment, DrainContext, RemainingPod
 from hooks.drain.nodes import can_schedule_on_draining_node, scheduling_advice
 from hooks.drain.reasons import Outcome, Stage
 from hooks.drain.rollout import (
@@ -37,6 +37,7 @@ from hooks.drain.tracking import (
     validate_annotations,
 )
 from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
+from hooks.rotation.model.parsed import Malformed
 
 _MAX_QUOTE_LENGTH: Final = 400
 RESYNC: Final = timedelta(seconds=10)

@@ -11,8 +11,9 @@ from enum import Enum
 from typing import Final
 
 from hooks import names
-from hooks.drain.model import Deployment, DrainContext, Malformed
+from hooks.drain.model import Deployment, DrainContext
 from hooks.drain.writes import Code, Finding
+from hooks.rotation.model.parsed import Malformed
 
 MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
 """How far in the future the ``restarted-at`` annotation may be, to allow for clock skew between machines."""

@@ -14,17 +14,13 @@ from hooks.drain.model import (
     LONG_AGO,
     Deployment,
     KeptPod,
-    Malformed,
     Node,
     Owner,
     Pod,
     ReplicaSet,
     Revision,
     Span,
-    Stamp,
     Strategy,
-    Taint,
-    Toleration,
 )
 from hooks.drain.nodes import CORDON
 from hooks.protocol import core, placement
@@ -40,6 +36,7 @@ from hooks.protocol.apps_shapes import (
 from hooks.protocol.common_fields import READY, is_condition_true, replica_failure, transition_time
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
+from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.selectors import format_selector, matches
 
 _ROLLING_UPDATE: Final = "RollingUpdate"
@@ -68,14 +65,7 @@ def parse_pod(value: object) -> Pod:
         shared_volume=placement.shared_volume(spec),
         started=started if isinstance(started, datetime) else None,
         has_do_not_disrupt=names.DO_NOT_DISRUPT in (meta.get("annotations") or ()),
-        tolerations=tuple(
-            Toleration(
-                toleration.get("key") or "",
-                toleration.get("effect") or "",
-                None if toleration.get("operator") == "Exists" else toleration.get("value") or "",
-            )
-            for toleration in spec.get("tolerations") or ()
-        ),
+        tolerations=placement.tolerations(spec.get("tolerations")),
     )
 
 
@@ -86,11 +76,10 @@ def parse_node(value: object) -> Node:
     Callers can then treat a cordon like any other taint.
     """
     node = core.parse_node(value)
-    taints = tuple(Taint(taint.key, taint.effect, taint.value) for taint in node.taints)
     return Node(
         name=node.name,
         uid=node.uid,
-        taints=(*taints, CORDON) if node.unschedulable else taints,
+        taints=(*node.taints, CORDON) if node.unschedulable else node.taints,
         spot=node.labels.get(names.CAPACITY_TYPE_LABEL) == "spot",
         deleting=node.deleting,
         in_rotation=node.surge_for is not None and node.surge_for == node.owner_claim,
@@ -156,10 +145,10 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         unavailable=status.get("unavailableReplicas") or 0,
         problem=replica_failure(status.get("conditions")),
         revision=parse_revision(annotations.get(names.REVISION)),
-        restarted_at=_parse_timestamp(annotations.get(names.DRAIN_RESTARTED_AT)),
-        rolled_for=_parse_timestamp(annotations.get(names.DRAIN_ROLLED_FOR)),
+        restarted_at=parse_timestamp(annotations.get(names.DRAIN_RESTARTED_AT)),
+        rolled_for=parse_timestamp(annotations.get(names.DRAIN_ROLLED_FOR)),
         last_pod_uid=annotations.get(names.DRAIN_LAST_POD_UID),
-        withdrawn_at=_parse_timestamp(annotations.get(names.DRAIN_WITHDRAWN_AT)),
+        withdrawn_at=parse_timestamp(annotations.get(names.DRAIN_WITHDRAWN_AT)),
         rollout_timeout=_parse_optional_duration(annotations.get(names.DRAIN_ROLLOUT_TIMEOUT)),
         kept_pod=_parse_kept_pod(annotations.get(names.DRAIN_KEPT_POD, "")),
     )
@@ -223,9 +212,9 @@ def _without_hash(template: TemplateShape) -> Mapping[str, object]:
     return {**template, "metadata": {**meta, "labels": other_labels}}
 
 
-def _last_restart(template: TemplateShape) -> Stamp:
+def _last_restart(template: TemplateShape) -> ParsedTime:
     annotations = (template.get("metadata") or {}).get("annotations") or {}
-    return _parse_timestamp(annotations.get(names.POD_TEMPLATE_RESTARTED_AT))
+    return parse_timestamp(annotations.get(names.POD_TEMPLATE_RESTARTED_AT))
 
 
 def parse_strategy(shape: StrategyShape | None) -> Strategy:
@@ -237,11 +226,6 @@ def parse_strategy(shape: StrategyShape | None) -> Strategy:
         max_surge=rolling.get("maxSurge"),
         max_unavailable=rolling.get("maxUnavailable"),
     )
-
-
-def _parse_timestamp(text: str | None) -> Stamp:
-    parsed = parse_timestamp(text)
-    return parsed if parsed is None or isinstance(parsed, datetime) else Malformed(parsed.text)
 
 
 def _parse_optional_duration(text: str | None) -> Span:

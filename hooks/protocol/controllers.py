@@ -141,9 +141,6 @@ def parse_controller(kind: str, value: object) -> Controller:
         problem=replica_failure(conditions),
         template_requests=_template_requests((spec.get("template") or {}).get("spec") or {}),
         unavailable_since=NEVER if available else transition_time(conditions, "Available", NEVER),
-        has_rolled_out=any(
-            each.get("reason") == "NewReplicaSetAvailable" for each in conditions or ()
-        ),
         owner=_owner(shape["metadata"].get("ownerReferences") or []),
         next_version=status.get("updateRevision") or "",
         first_ordinal=_first_ordinal(spec) if kind == "StatefulSet" else None,

@@ -40,7 +40,6 @@ from hooks.protocol.core_shapes import (
     PodShape,
     PodStatus,
     ResourceStatus,
-    TolerationShape,
 )
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.images import images_of, pull_status_of
@@ -57,7 +56,7 @@ _CRITICAL_CLASSES: Final = frozenset({"system-cluster-critical", "system-node-cr
 _ALWAYS: Final = "Always"
 _ALWAYS_ALLOW: Final = "AlwaysAllow"
 _INFEASIBLE: Final = "Infeasible"
-_EXISTS: Final = "Exists"
+
 _NO_SCHEDULE: Final = "NoSchedule"
 _NODECLAIM: Final = "NodeClaim"
 _BUILTIN_API_VERSIONS: Final = frozenset({None, "apps/v1", "batch/v1"})
@@ -221,6 +220,7 @@ def pod_from(shape: PodShape) -> Pod:
         *(status.get("initContainerStatuses") or ()),
         *(status.get("containerStatuses") or ()),
     )
+    tolerations = placement.tolerations(spec.get("tolerations"))
     return Pod(
         name=meta["name"],
         namespace=meta.get("namespace") or "",
@@ -261,7 +261,7 @@ def pod_from(shape: PodShape) -> Pod:
         spread=placement.spread_constraints(spec, meta),
         preferred_spread=placement.preferred_spread(spec, meta),
         preferred_labels=placement.preferred_labels(spec),
-        tolerations=placement.tolerations(spec),
+        tolerations=tolerations,
         host_ports=placement.host_ports(spec),
         volumes=placement.volumes(spec, meta),
         shared_volume=placement.shared_volume(spec),
@@ -289,7 +289,9 @@ def pod_from(shape: PodShape) -> Pod:
         # The graceful drain's own annotation blocks no drain, because a rollout removes the Pod.
         do_not_disrupt=_users_do_not_disrupt(annotations),
         move_in_window=annotations.get("move_in_window"),
-        outlives_drain=any(map(_tolerates_disrupted_taint, spec.get("tolerations") or ())),
+        outlives_drain=any(
+            each.covers(names.DISRUPTED_TAINT, _NO_SCHEDULE, "") for each in tolerations
+        ),
         conditions=tuple(
             (entry["type"], entry["status"], entry.get("message") or "")
             for entry in status.get("conditions") or ()
@@ -404,19 +406,6 @@ def _is_resize_infeasible(status: PodStatus) -> bool:
         entry["type"] == "PodResizePending" and entry.get("reason") == _INFEASIBLE
         for entry in status.get("conditions") or ()
     )
-
-
-def _tolerates_disrupted_taint(toleration: TolerationShape) -> bool:
-    """Return whether a toleration matches the taint that Karpenter puts on a node that it drains.
-
-    That taint is ``karpenter.sh/disrupted:NoSchedule``, and it has no value.
-    """
-    if toleration.get("effect") not in {None, "", _NO_SCHEDULE}:
-        return False
-    key, any_value = toleration.get("key"), toleration.get("operator") == _EXISTS
-    if not key:
-        return any_value
-    return key == names.DISRUPTED_TAINT and (any_value or not toleration.get("value"))
 
 
 def _users_do_not_disrupt(annotations: KnownAnnotations) -> str | None:

@@ -14,6 +14,7 @@ from hooks.protocol.core_shapes import (
     PodSpec,
     PodTermShape,
     SelectorShape,
+    TolerationShape,
 )
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.pods import HostPort, PodTerm, Toleration, Volume
@@ -134,8 +135,8 @@ def _validated_selector(shape: SelectorShape | None, field: str) -> Selector | N
     return parsed
 
 
-def tolerations(spec: PodSpec) -> tuple[Toleration, ...]:
-    """Return a Pod's tolerations, omitting any with an operator other than Equal or Exists."""
+def tolerations(shapes: Iterable[TolerationShape] | None) -> tuple[Toleration, ...]:
+    """Return those of a Pod's tolerations that have the operator Exists, or Equal and a key."""
     return tuple(
         Toleration(
             key=shape.get("key") or "",
@@ -143,8 +144,9 @@ def tolerations(spec: PodSpec) -> tuple[Toleration, ...]:
             value=None if shape.get("operator") == "Exists" else shape.get("value") or "",
             timed=shape.get("tolerationSeconds") is not None,
         )
-        for shape in spec.get("tolerations") or ()
-        if shape.get("operator") in {None, "", "Equal", "Exists"}
+        for shape in shapes or ()
+        if shape.get("operator") == "Exists"
+        or (shape.get("operator") in {None, "", "Equal"} and shape.get("key"))
     )
 
 

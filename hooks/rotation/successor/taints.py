@@ -61,9 +61,6 @@ def _toleration_for(taint: Taint) -> Toleration:
 def _tolerates(pod: Pod, wanted: Toleration) -> bool:
     """Return whether the Pod has a toleration at least as broad as ``wanted``, with no time limit."""
     return any(
-        own.key in {"", wanted.key}
-        and own.effect in {"", wanted.effect}
-        and own.value in {None, wanted.value}
-        and not own.timed
+        own.covers(wanted.key, wanted.effect, wanted.value) and not own.timed
         for own in pod.tolerations
     )

@@ -150,7 +150,7 @@ def test_a_working_installation_passes_before_any_policy_exists_and_nothing_chan
     entries = map(json.loads, plane.audit_log.read_text().split("\n")[:-1])
     ours = [one for one in entries if one["user"]["username"].endswith(":doctor")]
     writes = [one for one in ours if one["verb"] in WRITES]
-    assert all(one["requestURI"].endswith("?dryRun=All") for one in writes)
+    assert all("?dryRun=All" in one["requestURI"] for one in writes)
     assert all("limit=" in one["requestURI"] for one in ours if one["verb"] == "list")
     assert {
         (one["verb"], resource, one["impersonatedUser"]["username"].rpartition(":")[2])

@@ -11,6 +11,8 @@ from datetime import datetime
 from functools import cached_property, partial
 from typing import Any, Final, override
 
+import urllib3
+
 from hooks.cluster.connection import NO_QUERY, Connection
 from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.errors import AlreadyExists, ClusterError
@@ -21,7 +23,7 @@ from noderotation.simulator.cluster.httpapi.server import ApiServer
 from noderotation.simulator.cluster.httpapi.subresources import evictions
 from noderotation.simulator.cluster.store.identity import copied
 from noderotation.simulator.cluster.store.kinds import SERVED
-from noderotation.simulator.in_process import UNUSED_POOL, connect_to, response_of
+from noderotation.simulator.in_process import connect_to, response_of
 from tests.support.api.editable_store import EditableStore, Objects, key_of, target_of
 
 Json = dict[str, Any]
@@ -71,7 +73,7 @@ class Live:
         subresources = {("pods", "eviction"): evictions(self._evict)}
         api_server = ApiServer(self.store, subresources=subresources)
         server = connect_to(partial(response_of, api_server))
-        return Client(_Logged("", UNUSED_POOL, lambda: None, live=self, server=server))
+        return Client(_Logged("", urllib3.PoolManager(), lambda: None, live=self, server=server))
 
     def _evict(
         self, namespace: str, name: str, *, uid: str, grace_seconds: int | None, dry_run: bool

@@ -73,7 +73,9 @@ class _Reader:
             raise self.scalers
         return tuple(each for each in self.scalers if each.namespace == namespace)
 
-    def once(self, count: Callable[..., object], *asked: object) -> object:
+    def once[*Asked, Answer](
+        self, count: Callable[[Any, *Asked], Answer], *asked: *Asked
+    ) -> Answer:
         return count(self, *asked)
 
     def claim(self, name: str) -> Claim | None:

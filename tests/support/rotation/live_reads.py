@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 from hooks import names
 from hooks.rotation.model.lane import Lane
@@ -52,7 +53,9 @@ class Live:
     pods: tuple[Pod, ...] = (POD,)
     on_nodes: dict[str, tuple[Pod, ...]] = field(default_factory=dict)
 
-    def once(self, count: Callable[..., object], *asked: object) -> object:
+    def once[*Asked, Answer](
+        self, count: Callable[[Any, *Asked], Answer], *asked: *Asked
+    ) -> Answer:
         return count(self, *asked)
 
     def pool(self, name: str) -> Pool | None:

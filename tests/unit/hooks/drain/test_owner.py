@@ -3,8 +3,9 @@ from typing import Any
 
 import pytest
 
-from hooks.drain.model import Kind, Malformed, Owner, Revision
+from hooks.drain.model import Kind, Owner, Revision
 from hooks.drain.owner import is_older, owner_of
+from hooks.rotation.model.parsed import Malformed
 from tests.support.drain.things import DEPLOYMENT, POD, REPLICA_SET
 
 SET = Owner("apps/v1", "ReplicaSet", "web-1", "set-1", controller=True)

@@ -6,11 +6,12 @@ from datetime import datetime, timedelta
 import pytest
 
 from hooks.drain.consequences import triggered_event
-from hooks.drain.model import Deployment, Malformed, Strategy
+from hooks.drain.model import Deployment, Strategy
 from hooks.drain.progress import RESYNC, SHORT_RESYNC, TABLE, Ending, Step, confirm_step, next_step
 from hooks.drain.reasons import Outcome, Stage
 from hooks.drain.tracking import validate_annotations
 from hooks.drain.writes import DeploymentEvent, PatchDeployment, build_event
+from hooks.rotation.model.parsed import Malformed
 from tests.support.drain.things import NOW, SECOND, STAMP, TERMS, TIMEOUT, TRACKED
 
 ROLLED = replace(TRACKED, rolled_for=NOW)

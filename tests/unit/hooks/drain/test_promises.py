@@ -19,10 +19,11 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 from hooks import names
 from hooks.admission.memory import DenialMemory
 from hooks.drain.consequences import Verdict
-from hooks.drain.model import Deployment, Malformed
+from hooks.drain.model import Deployment
 from hooks.drain.reasons import Reason
 from hooks.drain.rollout import is_settled
 from hooks.rotation.model.durations import parse_timestamp
+from hooks.rotation.model.parsed import Malformed
 from tests.support.drain.cluster import Cluster, Container, as_template
 from tests.support.drain.pieces import Asked, Syncing, is_denied
 from tests.support.drain.things import TIMEOUT

@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hooks.drain.model import Malformed, Span, Stamp
+from hooks.drain.model import Span
 from hooks.drain.tracking import (
     MAX_ROLLOUT_TIMEOUT,
     State,
@@ -18,6 +18,7 @@ from hooks.drain.tracking import (
 )
 from hooks.drain.writes import Code, Finding
 from hooks.rotation.model.durations import format_go_duration, parse_timestamp
+from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.settings import SettingsError, read_settings
 from tests.support.drain.things import DEPLOYMENT, NOW, SECOND, TERMS, TIMEOUT
 
@@ -40,7 +41,7 @@ MICRO = timedelta(microseconds=1)
         (datetime.min.replace(tzinfo=UTC), State.TIMED_OUT),
     ],
 )
-def test_a_tracking_value_has_a_state(since: Stamp, state: State) -> None:
+def test_a_tracking_value_has_a_state(since: ParsedTime, state: State) -> None:
     found = tracking_of(replace(DEPLOYMENT, restarted_at=since), TERMS)
     is_usable = state in {State.LIVE, State.TIMED_OUT}
     assert isinstance(since, datetime) or not is_usable
@@ -142,7 +143,7 @@ def test_a_tracking_value_that_is_no_good_is_told() -> None:
 
 @pytest.mark.parametrize("own", [None, MINUTE, TIMEOUT])
 @pytest.mark.parametrize("since", [None, NOW, NOW - timedelta(days=1)])
-def test_nothing_is_told_of_what_is_right(own: Span, since: Stamp) -> None:
+def test_nothing_is_told_of_what_is_right(own: Span, since: ParsedTime) -> None:
     mine = replace(DEPLOYMENT, rollout_timeout=own, restarted_at=since)
     assert validate_annotations(mine, TERMS) == ()
 

@@ -7,20 +7,12 @@ import pytest
 
 from hooks.drain.consequences import Verdict
 from hooks.drain.facts import Facts
-from hooks.drain.model import (
-    DenialHistory,
-    EvictionCase,
-    Kind,
-    Malformed,
-    Node,
-    Owner,
-    Read,
-    Strategy,
-)
+from hooks.drain.model import DenialHistory, EvictionCase, Kind, Node, Owner, Read, Strategy
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import validate_annotations
 from hooks.drain.verdict import TABLE, allow_after_failure, decide_eviction
 from hooks.drain.writes import DeploymentEvent, PatchDeployment
+from hooks.rotation.model.parsed import Malformed
 from tests.support.drain.things import (
     CASE,
     DEPLOYMENT,

@@ -13,7 +13,7 @@ from hooks.rotation.context import View
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.reader import ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ReadError, ReadFailure, ReadTimeoutError
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import loads_of
 from hooks.rotation.reconcile import decide
@@ -313,7 +313,7 @@ def test_pods_are_read_once_a_minute_and_only_if_they_can_matter() -> None:
     assert decide(replace(obs, examined=read), fleet).examined == {}
 
 
-@pytest.mark.parametrize(("error", "cached"), [(ReadError, 6), (ReadTimeoutError, 0)])
+@pytest.mark.parametrize(("error", "cached"), [(ReadFailure, 6), (ReadTimeoutError, 0)])
 def test_pods_that_cannot_be_read_do_not_fail_the_sync(
     error: type[ReadError], cached: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
