@@ -201,11 +201,10 @@ def _read_pods(reader: Reader, workload: Workload, most: int) -> list[Pod]:
 
 def _as_adopted(pod: Pod, workload: Workload) -> Pod:
     """Return the Pod with its ReplicaSet as the controller, if it has just been given back to that."""
-    if pod.controller_kind or not pod.name.startswith(f"{workload.name}-{version_of(pod)}-"):
+    replica_set = f"{workload.name}-{version_of(pod)}"
+    if pod.controller_kind or not pod.name.startswith(f"{replica_set}-"):
         return pod
-    return replace(
-        pod, controller_kind="ReplicaSet", controller_name=f"{workload.name}-{version_of(pod)}"
-    )
+    return replace(pod, controller_kind="ReplicaSet", controller_name=replica_set)
 
 
 def has_stopping_pod(reader: Reader, workload: Workload, now: datetime) -> bool:
