@@ -19,7 +19,10 @@ pytestmark = pytest.mark.long
 
 ONE_NODE = Shape(stateful=0, stateless=1)
 
-HEARTBEAT = ("PATCH", "/apis/noderotation.io/v1alpha1/rotationpolicies/api/status")
+HEARTBEAT = (
+    "PATCH",
+    "/apis/noderotation.io/v1alpha1/rotationpolicies/api/status?fieldManager=noderotation",
+)
 
 
 @contextmanager
