@@ -8,7 +8,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from noderotation.simulator.verdict.queries import POOL_LABEL, is_ready
+from hooks import names
+from noderotation.simulator.verdict.queries import (
+    POOL_LABEL,
+    annotation,
+    has_condition,
+    is_leaving,
+    is_ready,
+)
 from tests.support.scenarios.driver import begin
 from tests.support.scenarios.manifests import NAMESPACE, Shape
 from tests.support.scenarios.policies import ALWAYS_OPEN, policy
@@ -106,6 +113,15 @@ class Signals:
             "no node is on its way",
             lambda: all(map(is_ready, self.stage.api.find("NodeClaim", labelSelector=of_it))),
         )
+
+        def is_on_trial() -> bool:
+            trial = annotation(self.stage.api.get("NodePool", self.pools[-1]), names.TRIAL)
+            claims = self.stage.api.find("NodeClaim", labelSelector=of_it)
+            new = (one for one in claims if not (is_leaving(one) or has_condition(one, "Drifted")))
+            return not trial or all(one["status"]["nodeName"] in trial for one in new)
+
+        # The trial lists a new node only in its next survey, which can be a minute away.
+        self.stage.wait_until("the trial lists every new node", is_on_trial)
 
     def _nobody_may_start(self) -> None:
         driver = self.driver
