@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, override
-from urllib.parse import parse_qsl, unquote, urlsplit
+from urllib.parse import parse_qsl, unquote, urljoin, urlsplit
 
 import urllib3
 from werkzeug.test import Client
@@ -60,7 +60,14 @@ class DirectTransport(HttpTransport):
 
     @override
     def _exchange(self, body: bytes) -> Reply:
-        answer = self._client.post(self._url, data=body, headers=self._headers, buffered=True)
+        # The webhook answers only over TLS, and the client takes the scheme only from `base_url`.
+        answer = self._client.post(
+            self._url,
+            base_url=urljoin(self._url, "/"),
+            data=body,
+            headers=self._headers,
+            buffered=True,
+        )
         return Reply(answer.status_code, answer.data, answer.headers.get("Retry-After", ""))
 
 
