@@ -112,10 +112,10 @@ def test_a_year_of_1000_nodes(tmp_path: Path, spread: float) -> None:
         return large | {"time / 250 nodes": large["seconds"] / small["seconds"]}
 
     used = median_of_runs(measure)
-    assert used["time / reference"] < 10
+    assert used["time / reference"] < 9
     # Work that grows with the square of the nodes would take up to 16 times as long.
     assert used["time / 250 nodes"] < 4
-    assert used["megabytes"] < 500
+    assert used["megabytes"] < 200
 
 
 @pytest.mark.parametrize("spread", [0.95, 0], ids=["of all ages", "born together"])
@@ -143,7 +143,7 @@ def test_a_dump_of_100_megabytes(tmp_path: Path, *, brief: bool) -> None:
         return large | {"time / 250 nodes": large["seconds"] / small["seconds"]}
 
     used = median_of_runs(measure)
-    assert used["time / reference"] < 20
+    assert used["time / reference"] < 18
     assert used["time / 250 nodes"] < 6
 
 
