@@ -4,6 +4,7 @@ A night of rotations is followed by a bad image. The scenario ``faults`` injects
 Pacing only adds real time for the viewer, and never changes what happens in the cluster.
 """
 
+import secrets
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -55,7 +56,6 @@ AFTERMATH: Final = timedelta(minutes=20)
 """How long the cluster keeps running after the last rotation. This is longer than the policy's
 cooldownAfter, so that a new node that is mistaken for an old one would be rotated."""
 AT_THE_LATEST: Final = schedule.ALL_EXPIRED
-TOKEN: Final = "known-only-inside-this-process"  # noqa: S105
 HOST: Final = "https://noderotation.invalid"
 """The address of both servers. They are called as functions, so nothing is sent there."""
 UNTOLD: Final = frozenset({"Secret", "DecoratorController", "CompositeController"})
@@ -102,6 +102,7 @@ class Demo:
         self._has_faults = has_faults
         self._faults = Scenario(self._cluster.store, self._cluster.at, self._say)
         self._seed = seed
+        self._token = secrets.token_urlsafe()
         self._screen = screen
         self._progress = Progress(manifests.POOL, self._windows, schedule.BEGIN)
         self._history: list[Change] = []
@@ -205,14 +206,14 @@ class Demo:
     def _serve(self, folder: Path) -> None:
         cluster, now = self._cluster, self._cluster.clock.now
         api = connect_to(partial(response_of, cluster.api_server()))
-        hooks = build_hook_app(hook_settings(folder, TOKEN, SETTINGS), api, now)
+        hooks = build_hook_app(hook_settings(folder, self._token, SETTINGS), api, now)
         webhook = build_eviction_app(webhook_settings(folder, SETTINGS), api, now)
         cluster.metacontroller.dial = partial(DirectTransport, hooks)
         cluster.webhooks.dial = partial(DirectTransport, webhook)
         cluster.services[SERVICE] = HOST
 
     def _install(self) -> None:
-        create(self._cluster, self._policy, *installation(HOST, TOKEN))
+        create(self._cluster, self._policy, *installation(HOST, self._token))
         self._say(
             "The cluster, Karpenter and the clock are simulated. noderotation runs its real code."
         )
