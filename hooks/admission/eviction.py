@@ -3,7 +3,7 @@
 The handler parses the request, reads the objects that :mod:`hooks.drain` needs for its decision, and
 records a rollout request on the Deployment if needed. It then responds, and emits Events afterwards. It
 never starts a rollout. If the handler itself fails, it allows the eviction with a warning, unless it is
-already delaying that eviction.
+already delaying that eviction, or a move asks.
 
 The number of reads does not grow with the cluster or with the Deployment. All reads
 and patches finish before the request's deadline, and nothing else delays the response.
@@ -31,8 +31,8 @@ from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.patches import build_patch
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import Deployment, DrainContext, EvictionCase, Kind, Read, Review, Unread
-from hooks.drain.reasons import FAILURES, Reason
-from hooks.drain.verdict import allow_after_failure, decide_eviction, keep_delaying
+from hooks.drain.reasons import FAILURES, GIVEN_UP, Reason
+from hooks.drain.verdict import allow_after_failure, decide_eviction, denial_after_failure
 from hooks.drain.writes import DeploymentEvent, build_event
 from hooks.protocol.admission_review import parse_review
 from hooks.protocol.errors import ShapeError
@@ -98,7 +98,7 @@ class EvictionReview:
         return render(parsed, verdict)
 
     def _decide(self, review: Review | ShapeError, deadline: float, request_id: str) -> Verdict:
-        """Return the decision to allow or deny an eviction. A failure neither begins nor ends a delay."""
+        """Return the decision to allow or deny an eviction. A failure does not end a delay."""
         if isinstance(review, ShapeError):
             return allow_after_failure(
                 Reason.MALFORMED_REVIEW, f"The AdmissionReview is invalid ({review})"
@@ -114,7 +114,9 @@ class EvictionReview:
         if verdict.reason in FAILURES:
             until = self.memory.delayed_until(review)
             if until is not None and terms.now < until:
-                return keep_delaying(verdict, until)
+                return denial_after_failure(verdict, until)
+        if review.can_wait and verdict.reason in GIVEN_UP:
+            return denial_after_failure(verdict, None)
         return verdict
 
     def _decide_or_allow(self, case: EvictionCase, deadline: float, request_id: str) -> Verdict:
@@ -212,8 +214,8 @@ def _allow_without_patch(case: EvictionCase, error: ClusterError) -> Verdict:
     if not isinstance(error, Refused) or not isinstance(case.deployment, Deployment):
         return verdict
     note = (
-        f"Pod {case.review.pod} is evicted without waiting for a replacement Pod. Run `noderotation"
-        f" doctor`, which says what to change. {failure}."
+        f"No replacement starts for Pod {case.review.pod}, so a move keeps the Pod, and a drain causes"
+        f" downtime. Run `noderotation doctor`, which says what to change. {failure}."
     )
     event = build_event(
         case.deployment, names.DRAIN_IMPOSSIBLE, case.review.pod, note, case.terms.now

@@ -11,6 +11,7 @@ from http import HTTPStatus
 from itertools import islice
 from typing import Final, Protocol, Self, override
 
+from hooks import names
 from hooks.cluster.connection import NO_QUERY, PAGE_SIZE, Connection
 from hooks.cluster.errors import AlreadyExists, Conflict, NotFound, Refused, TooManyRequests
 from hooks.cluster.resources import (
@@ -129,9 +130,12 @@ class Api(TimedApi, Protocol):
     ) -> None:
         """Delete a Pod. Raise NotFound if it is gone, and Conflict if its UID or resourceVersion differs."""
 
-    def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
+    def evict_pod(
+        self, namespace: str, name: str, *, uid: str, dry_run: bool = False, can_wait: bool = False
+    ) -> str:
         """Evict the Pod with this UID. Return why the eviction was denied, or "" if it was accepted.
 
+        With ``can_wait``, the graceful drain never gives up waiting for the Pod's replacement.
         Raise Refused if the hook server lacks the permission to evict Pods.
         """
 
@@ -265,12 +269,17 @@ class ApiClient(BaseClient, Api):
             return self.connection.patch(PODS.object_path(name, namespace), ops, query=query)
 
     @override
-    def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
+    def evict_pod(
+        self, namespace: str, name: str, *, uid: str, dry_run: bool = False, can_wait: bool = False
+    ) -> str:
         path = f"{PODS.object_path(name, namespace)}/eviction"
+        metadata: dict[str, object] = {"name": name, "namespace": namespace}
+        if can_wait:
+            metadata["annotations"] = {names.MOVE: names.TRUE}
         eviction = {
             "apiVersion": "policy/v1",
             "kind": "Eviction",
-            "metadata": {"name": name, "namespace": namespace},
+            "metadata": metadata,
             "deleteOptions": {"preconditions": {"uid": uid}},
         }
         # A denial is the usual answer to an eviction, so it is not counted as a failed call.

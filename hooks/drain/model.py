@@ -55,6 +55,8 @@ class Review:
     """Whether the AdmissionReview's dryRun or the Eviction's deleteOptions.dryRun asks for a dry run."""
     precondition_uid: str | None = None
     """The Pod UID in the Eviction's deleteOptions.preconditions.uid, or None if it is not set."""
+    can_wait: bool = False
+    """Whether a move asks. Unlike a drain, a move stops if the eviction stays denied."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -69,7 +69,9 @@ FAILURES: Final = frozenset(
         Reason.INTERNAL_ERROR,
     }
 )
-"""The reasons that say nothing about the Pod. They allow an eviction unless its delay has already begun."""
+"""The reasons that say nothing about the Pod. They allow a drain's eviction unless its delay has begun."""
+GIVEN_UP: Final = FAILURES | {Reason.ROLLOUT_TIMED_OUT, Reason.ALREADY_ROLLED}
+"""The reasons that allow an eviction only so that a drain ends. A move's eviction is denied instead."""
 
 
 class Outcome(StrEnum):

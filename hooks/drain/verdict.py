@@ -17,7 +17,14 @@ from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import State, format_stamp
 
-__all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction", "keep_delaying"]
+__all__ = [
+    "TABLE",
+    "Row",
+    "Verdict",
+    "allow_after_failure",
+    "decide_eviction",
+    "denial_after_failure",
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,11 +217,11 @@ def allow_after_failure(reason: Reason, what: str) -> Verdict:
     )
 
 
-def keep_delaying(failure: Verdict, until: datetime) -> Verdict:
-    """Return a denial to send instead of ``failure``, for a Pod whose delay lasts until the given time."""
+def denial_after_failure(failure: Verdict, until: datetime | None) -> Verdict:
+    """Return a denial to send instead of ``failure``. ``until`` is the end of a delay that has begun."""
     cause = failure.warnings[0].removesuffix(consequences.NOT_PROTECTED)
-    message = (
-        f"{cause}The eviction stays delayed, and the wait times out at"
-        f" {format_stamp(until.replace(microsecond=0))}."
-    )
-    return Verdict(Answer.DENY, failure.reason, message, deployment=failure.deployment)
+    outlook = "The Pod stays, because a move can wait."
+    if until is not None:
+        ends = format_stamp(until.replace(microsecond=0))
+        outlook = f"The eviction stays delayed, and the wait times out at {ends}."
+    return replace(failure, answer=Answer.DENY, message=cause + outlook, warnings=())

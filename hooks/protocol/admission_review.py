@@ -14,6 +14,7 @@ from typing import Annotated, Any, Final, Literal, NotRequired, TypedDict
 
 from pydantic import Field, TypeAdapter
 
+from hooks import names
 from hooks.drain.model import Review
 from hooks.protocol.common_fields import Name
 from hooks.protocol.errors import ShapeError
@@ -63,6 +64,7 @@ class EvictionMeta(TypedDict, total=False):
 
     name: str | None
     namespace: str | None
+    annotations: dict[str, str] | None
 
 
 class EvictionShape(TypedDict, total=False):
@@ -150,6 +152,7 @@ def _parse_request(request: RequestShape) -> Review:
         # `kubectl drain --dry-run=server` sets dryRun only in the Eviction's deleteOptions.
         dry_run=bool(request.get("dryRun")) or bool(options.get("dryRun")),
         precondition_uid=(options.get("preconditions") or {}).get("uid"),
+        can_wait=names.MOVE in (meta.get("annotations") or {}),
     )
 
 

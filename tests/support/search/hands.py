@@ -229,7 +229,10 @@ class Hands:
             self.effect = replace(earlier, patched_pods=(*earlier.patched_pods, made))
         return made.obj
 
-    def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
+    def evict_pod(
+        self, namespace: str, name: str, *, uid: str, dry_run: bool = False, can_wait: bool = False
+    ) -> str:
+        del can_wait  # The searched cluster has no webhook.
         found = None if namespace == names.NAMESPACE else self.one("apps", name)
         if found is None or found.uid != uid:
             return "the Pod is gone"
