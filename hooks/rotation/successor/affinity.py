@@ -41,6 +41,11 @@ _WEIGHT_AVOIDED_HOSTS: Final = 25
 """The weight of the node affinity preference that steers the placeholder Pod away from certain nodes."""
 
 
+def omit_empty(**members: object) -> Manifest:
+    """Return the members that are not empty, for the fields that a manifest leaves out otherwise."""
+    return {key: value for key, value in members.items() if value}
+
+
 def node_affinity(
     required: tuple[Requirement, ...],
     preferred: tuple[Requirement, ...],
@@ -70,9 +75,7 @@ def node_affinity(
     # Avoiding hosts is only a preference, because Karpenter provisions no node for a Pod with a
     # hostname requirement. Only the first 100 hostnames are used.
     preferences = [*_preferred_terms(preferred, size), *_avoid_hosts_terms(avoided)]
-    if preferences:
-        affinity["preferredDuringSchedulingIgnoredDuringExecution"] = preferences
-    return affinity
+    return affinity | omit_empty(preferredDuringSchedulingIgnoredDuringExecution=preferences)
 
 
 def _preferred_terms(
@@ -113,7 +116,7 @@ def _match_expressions(requirements: tuple[Requirement, ...]) -> Manifest:
     return {
         "matchExpressions": [
             {"key": requirement.key, "operator": requirement.operator}
-            | ({"values": list(requirement.values)} if requirement.values else {})
+            | omit_empty(values=list(requirement.values))
             for requirement in requirements
         ]
     }
@@ -126,28 +129,21 @@ def anti_affinity(terms: Iterable[PodTerm]) -> Manifest:
     rendered = [
         _pod_affinity_term(term) for term in islice(dict.fromkeys(terms), _MAX_ANTI_AFFINITY_TERMS)
     ]
-    return {"requiredDuringSchedulingIgnoredDuringExecution": rendered} if rendered else {}
+    return omit_empty(requiredDuringSchedulingIgnoredDuringExecution=rendered)
 
 
 def _pod_affinity_term(term: PodTerm) -> Manifest:
-    namespace_selector = term.namespace_selector
-    return {
-        "labelSelector": _label_selector(term.selector),
-        **({"namespaces": list(term.namespaces)} if term.namespaces else {}),
-        **(
-            {"namespaceSelector": _label_selector(namespace_selector)}
-            if namespace_selector is not None
-            else {}
-        ),
-        "topologyKey": term.topology_key,
-    }
+    manifest = {"labelSelector": _label_selector(term.selector)}
+    manifest |= omit_empty(namespaces=list(term.namespaces))
+    # An empty selector selects every namespace, so it must not be left out.
+    if term.namespace_selector is not None:
+        manifest["namespaceSelector"] = _label_selector(term.namespace_selector)
+    return {**manifest, "topologyKey": term.topology_key}
 
 
 def _label_selector(selector: Selector) -> Manifest:
-    return {
-        **({"matchLabels": dict(selector.match_labels)} if selector.match_labels else {}),
-        **(_match_expressions(selector.match_expressions) if selector.match_expressions else {}),
-    }
+    expressions = _match_expressions(selector.match_expressions)
+    return omit_empty(matchLabels=dict(selector.match_labels), **expressions)
 
 
 PLATFORM_LABELS: Final = frozenset({names.ARCH_LABEL, names.OS_LABEL})

@@ -27,6 +27,7 @@ from hooks.rotation.successor.affinity import (
     choose_node_affinity,
     count_capacity_failures,
     node_affinity,
+    omit_empty,
 )
 from hooks.rotation.successor.larger_node import TentativeSize, larger_requests
 from hooks.rotation.successor.merged_pools import choice_of
@@ -212,23 +213,23 @@ def build_placeholder(
     hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *context.due_hosts)
     not_rejected = (Requirement(names.AVOID, "DoesNotExist"),) if context.avoided else ()
     only_rotation = _is_only_rotation(pool, policy, claim, context)
-    parts = {
-        "nodeAffinity": node_affinity(
+    affinity = omit_empty(
+        nodeAffinity=node_affinity(
             (*choice_of(pool), *node_rules.required, *required_size, *not_rejected),
             node_rules.preferred,
             () if pool.rejects_hostname_preference else hosts,
             () if only_rotation else _not_used_by_other_rotation(claim),
             preferred_size,
         ),
-        "podAntiAffinity": anti_affinity(
+        podAntiAffinity=anti_affinity(
             (
                 *(() if only_rotation else (_OTHER_PLACEHOLDERS,)),
                 *_anti_affinity_terms(moving_pods, pods),
                 *spread.anti_affinity,
             )
         ),
-    }
-    affinity = {kind: part for kind, part in parts.items() if part}
+    )
+    round_label = {names.ROUND_DIVISOR: str(claim.round_divisor)} if claim.round_divisor > 1 else {}
     manifest = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -240,11 +241,7 @@ def build_placeholder(
                 **names.PLACEHOLDER_LABELS,
                 **tentative,
                 **spread_label,
-                **(
-                    {names.ROUND_DIVISOR: str(claim.round_divisor)}
-                    if claim.round_divisor > 1
-                    else {}
-                ),
+                **round_label,
                 names.SURGE_FOR: label_value(claim.name),
             },
             "annotations": {
@@ -387,8 +384,7 @@ def pod_spec(
     # a Pod that specifies different values.
     return {
         **({} if choice_of(pool) else {"nodeSelector": {names.NODEPOOL_LABEL: pool.name}}),
-        **({"affinity": affinity} if affinity else {}),
-        **({"tolerations": tolerations} if tolerations else {}),
+        **omit_empty(affinity=affinity, tolerations=tolerations),
         "priorityClassName": names.PRIORITY_CLASS,
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,
@@ -446,6 +442,5 @@ def _toleration(toleration: Toleration) -> Manifest:
     return {
         "key": toleration.key,
         "operator": "Exists" if toleration.value is None else "Equal",
-        **({"value": toleration.value} if toleration.value else {}),
-        **({"effect": toleration.effect} if toleration.effect else {}),
+        **omit_empty(value=toleration.value, effect=toleration.effect),
     }

@@ -12,6 +12,7 @@ from hooks.rotation.model.images import PullStatus
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import RotationSettings
 from hooks.rotation.model.pods import Toleration
+from hooks.rotation.successor.affinity import omit_empty
 from hooks.rotation.successor.images import WantedImage
 from hooks.rotation.successor.placeholder import pause_container, pod_name_for, pod_spec
 
@@ -79,7 +80,7 @@ def build_pre_pull_pod(
             "nodeName": node_name,
             # With `Always`, a Pod that its creator binds to a node would count as a per-node agent.
             "restartPolicy": "OnFailure",
-            **({"imagePullSecrets": [{"name": name} for name in secrets]} if secrets else {}),
+            **omit_empty(imagePullSecrets=[{"name": name} for name in secrets]),
             "volumes": volumes,
         },
     }
