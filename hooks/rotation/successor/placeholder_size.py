@@ -85,9 +85,7 @@ def compute_placeholder_size(
         largest: Resources = reduce(
             max_resources, map(effective_requests, reschedulable_pods(pods)), {}
         )
-        if any(
-            largest.get(c.resource, 0) > c.limit + (c.band or Fraction(0)) for c in clamped.cuts
-        ):
+        if any(largest.get(c.resource, 0) > c.limit + c.band for c in clamped.cuts):
             requests = _with_whole_devices(wanted, clamped.cuts)
             clamped = replace(clamped, outcome=ClampOutcome.REFUSED)
     shared = {k: v for k, v in actual.items() if is_extended(k) and v > planned.get(k, 0)}
@@ -171,8 +169,8 @@ class ClampedResource:
     # What a new node of the same instance type has left after its DaemonSets.
     limit: Quantity
     # How far Karpenter underestimated the old node: the Node's allocatable minus the NodeClaim's. It is
-    # None unless both report the resource.
-    band: Quantity | None = None
+    # zero unless both report the resource, because an unknown underestimate explains nothing.
+    band: Quantity = _ZERO
 
     @property
     def shortfall(self) -> Quantity:
@@ -182,18 +180,17 @@ class ClampedResource:
     @property
     def is_shared_device(self) -> bool:
         """Whether the old Node offers more of this device than the instance has, as with time-slicing."""
-        return is_extended(self.resource) and (self.band or _ZERO) > 0
+        return is_extended(self.resource) and self.band > 0
 
     @property
     def beyond_band(self) -> Quantity:
         """The part of the shortfall that even a node exactly like the old one would have."""
-        return max(self.shortfall - (self.band or _ZERO), _ZERO)
+        return max(self.shortfall - self.band, _ZERO)
 
     @property
     def exceeds_band(self) -> bool:
         """Whether the old node's Pods exceed a new node's estimated capacity by more than ``band``."""
-        # An unknown underestimate explains nothing.
-        return self.band is None or self.shortfall > self.band
+        return self.shortfall > self.band
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,7 +222,7 @@ def clamp_requests(
     for name in sorted(wanted.keys() & planned.keys()):
         limit = max(planned[name] - daemons.get(name, _ZERO), _ZERO)
         if wanted[name] > limit:
-            band = actual[name] - planned[name] if name in actual else None
+            band = actual[name] - planned[name] if name in actual else _ZERO
             cuts += (ClampedResource(name, wanted[name], limit, band),)
     if not cuts:
         return wanted, ClampResult()
