@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
+from math import inf
 from typing import Final
 
 from hooks import names
@@ -19,7 +20,6 @@ _MAX_INT64: Final = 2**63 - 1
 _INTEGER: Final = re.compile(r"[+-]?[0-9]{1,63}")
 _OPERATORS_WITHOUT_VALUES: Final = frozenset({"Exists", "DoesNotExist"})
 _OPERATORS_MET_WITHOUT_LABEL: Final = frozenset({"NotIn", "DoesNotExist"})
-_KARPENTER_DOMAIN: Final = "karpenter.sh"
 _ALLOWED_KARPENTER_LABELS: Final = frozenset({names.NODEPOOL_LABEL, names.CAPACITY_TYPE_LABEL})
 _PROVIDER_DOMAIN_PARTS: Final = (
     "karpenter",
@@ -39,8 +39,18 @@ class _AllowedValues:
     listed: tuple[str, ...] | None = None
     barred: frozenset[str] = frozenset()
     # Inclusive bounds. Setting either one also requires the value to be an integer.
-    low: int | None = None
-    high: int | None = None
+    low: float = -inf
+    high: float = inf
+
+    @property
+    def is_bounded(self) -> bool:
+        """Whether only integers are allowed."""
+        return (self.low, self.high) != (-inf, inf)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether any value is allowed that is not barred."""
+        return self.listed is None and not self.is_bounded
 
     def narrowed(self, requirement: Requirement) -> _AllowedValues:
         """Return a copy of this set that keeps only the label values that meet ``requirement``.
@@ -67,22 +77,18 @@ class _AllowedValues:
             return replace(self, listed=())
         bound += {"Gt": 1, "Lt": -1}.get(requirement.operator, 0)
         if requirement.operator.startswith("G"):
-            return replace(self, low=bound if self.low is None else max(self.low, bound))
-        return replace(self, high=bound if self.high is None else min(self.high, bound))
+            return replace(self, low=max(self.low, bound))
+        return replace(self, high=min(self.high, bound))
 
     def admits(self, value: str) -> bool:
         """Return whether ``value`` is within this set's numeric bounds and is not an excluded value."""
         # `listed` is not checked here. The caller must check that list separately.
         if value in self.barred:
             return False
-        if self.low is None and self.high is None:
+        if not self.is_bounded:
             return True
         number = _parse_int64(value)
-        return (
-            number is not None
-            and (self.low is None or number >= self.low)
-            and (self.high is None or number <= self.high)
-        )
+        return number is not None and self.low <= number <= self.high
 
     def as_requirements(self, key: str) -> tuple[Requirement, ...]:
         """Return this set of values as requirements on ``key``, using only operators valid in a Pod.
@@ -93,8 +99,8 @@ class _AllowedValues:
             values = tuple(value for value in self.listed if self.admits(value))
             return (Requirement(key, "In", values),) if values else ()
         # A label value cannot be a negative integer, so a lower bound of zero is the same as none.
-        low = max(self.low or 0, 0)
-        high = _MAX_INT64 if self.high is None else self.high
+        low = max(self.low, 0)
+        high = min(self.high, _MAX_INT64)
         if low > high:
             return ()
         # Pods support only the comparisons Gt and Lt. The conversion never loosens a bound.
@@ -126,7 +132,9 @@ def integer_bounds(requirements: Iterable[Requirement]) -> tuple[int | None, int
     allowed = reduce(_AllowedValues.narrowed, requirements, _AllowedValues())
     listed = (_parse_int64(value) for value in allowed.listed or () if allowed.admits(value))
     numbers = [number for number in listed if number is not None]
-    return min(numbers, default=allowed.low), max(numbers, default=allowed.high)
+    low = None if allowed.low == -inf else int(allowed.low)
+    high = None if allowed.high == inf else int(allowed.high)
+    return min(numbers, default=low), max(numbers, default=high)
 
 
 def is_provider_label(key: str) -> bool:
@@ -198,22 +206,18 @@ def intersect_requirements(
     if not any(map(requires_label, combined)):
         return tuple(dict.fromkeys(wanted))
     allowed = reduce(_AllowedValues.narrowed, combined, _AllowedValues())
-    if (allowed.listed, allowed.low, allowed.high) == (None, None, None):
+    if allowed.is_open:
         return tuple(dict.fromkeys(wanted))
     return allowed.as_requirements(key) or None
 
 
 def requirements_matching_node(
-    keys: Iterable[str],
-    claim: Claim,
-    node_labels: Mapping[str, str],
-    pool_requirements: Iterable[Requirement],
+    keys: Iterable[str], claim: Claim, node_labels: Mapping[str, str], pool: Sequence[Requirement]
 ) -> tuple[Requirement, ...]:
     """Return node requirements that make the new node match the old node in each label named in ``keys``.
 
     A label is skipped if its value on the old node is unknown, or if no new node can have that value.
     """
-    pool = tuple(pool_requirements)
     # The result follows the order of `keys`. Values that the NodePool no longer allows are removed, and
     # unmatchable_keys() lists the keys that have no value left.
     per_key = (_requirements_for_key(key, claim, node_labels, pool) for key in dict.fromkeys(keys))
@@ -221,17 +225,13 @@ def requirements_matching_node(
 
 
 def unmatchable_keys(
-    keys: Iterable[str],
-    claim: Claim,
-    node_labels: Mapping[str, str],
-    pool_requirements: Iterable[Requirement],
+    keys: Iterable[str], claim: Claim, node_labels: Mapping[str, str], pool: Sequence[Requirement]
 ) -> tuple[str, ...]:
     """Return the label keys in ``keys`` whose value noderotation cannot carry over to the new node.
 
     For example, the NodePool no longer allows the old node's zone, or the label is the hostname, for which
     Karpenter provisions no node.
     """
-    pool = tuple(pool_requirements)
     return tuple(
         key
         for key in dict.fromkeys(keys)
@@ -241,7 +241,7 @@ def unmatchable_keys(
 
 
 def _requirements_for_key(
-    key: str, claim: Claim, node_labels: Mapping[str, str], pool: tuple[Requirement, ...]
+    key: str, claim: Claim, node_labels: Mapping[str, str], pool: Sequence[Requirement]
 ) -> tuple[Requirement, ...] | None:
     """Return node requirements that give a new node the old node's value for the label ``key``.
 
@@ -274,8 +274,7 @@ def _old_node_values(
         if requirement.key == key and requirement.operator not in _OPERATORS_WITHOUT_VALUES:
             allowed = allowed.narrowed(requirement)
     # NotIn requirements alone do not reveal which value the node has.
-    is_known = (allowed.listed, allowed.low, allowed.high) != (None, None, None)
-    return allowed if is_known else None
+    return None if allowed.is_open else allowed
 
 
 def can_pod_require(key: str) -> bool:
@@ -284,8 +283,7 @@ def can_pod_require(key: str) -> bool:
     Karpenter provisions no node for a Pod that requires the hostname label or most ``karpenter.sh`` labels.
     """
     # A new node never has the hostname of an existing node.
-    domain = key.rpartition("/")[0]
-    in_karpenter_domain = domain == _KARPENTER_DOMAIN or domain.endswith("." + _KARPENTER_DOMAIN)
-    return key != names.HOSTNAME_LABEL and (
-        not in_karpenter_domain or key in _ALLOWED_KARPENTER_LABELS
-    )
+    if key == names.HOSTNAME_LABEL:
+        return False
+    in_karpenter_domain = f".{key.rpartition('/')[0]}".endswith(".karpenter.sh")
+    return not in_karpenter_domain or key in _ALLOWED_KARPENTER_LABELS
