@@ -83,7 +83,7 @@ def estimate_minimum_size(
     """Return the smallest machine that probably has slots for ``pods``, which are all Pods on ``old``."""
     cpus = cpu_count(old)
     old_slots = old.allocatable.get(PODS_RESOURCE)
-    if cpus is None or not old_slots:
+    if not cpus or not old_slots:
         return MinimumSize()
     requests, census = reschedulable_requests(pods)
     on_every_node = len(daemon_requests(pods, expected_daemons)) + sum(pod.mirror for pod in pods)
@@ -104,7 +104,7 @@ def estimate_minimum_size(
 
 
 def _on_ec2(old: Node, size_label: str, slots: Fraction, enis: Fraction) -> MinimumSize:
-    cpus = cpu_count(old) or 1
+    cpus = cpu_count(old)
     up_to_old = [
         size
         for size in _EC2_SIZES
@@ -145,9 +145,8 @@ def _not_flex(old: Node) -> tuple[Requirement, ...]:
 
 def size_after_rejection(old: Node, too_small: Sequence[Node]) -> tuple[Requirement, ...]:
     """Return what to require once a node has lacked slots. ``too_small`` are the new nodes that did."""
-    cpus = cpu_count(old) or 0
     # If a machine with as many CPUs was too small, only the old node's family is known to be enough.
-    if any((cpu_count(node) or 0) >= cpus for node in too_small):
+    if any(cpu_count(node) >= cpu_count(old) for node in too_small):
         return (*as_large_as(old), *same_family(old))
     return as_large_as(old)
 
@@ -170,13 +169,13 @@ def same_family(old: Node) -> tuple[Requirement, ...]:
     return (Requirement(key, "In", (old.labels[key],)),) if key in old.labels else ()
 
 
-def cpu_count(node: Node) -> int | None:
-    """Return the number of CPUs in the cloud provider's label of the Node, or None if there is none."""
+def cpu_count(node: Node) -> int:
+    """Return the number of CPUs in the cloud provider's label of the Node, or 0 if there is none."""
     key = _provider_label(node, CPU_LABEL_SUFFIXES)
     if key is None:
-        return None
+        return 0
     count, _ = integer_bounds((Requirement(key, "In", (node.labels[key],)),))
-    return count if count is not None and count > 0 else None
+    return count if count is not None and count > 0 else 0
 
 
 def _at_least(old: Node, cpus: int) -> tuple[Requirement, ...]:

@@ -133,17 +133,11 @@ def _check_taints_and_labels(
     for pod in moving_pods:
         taint = first_untolerated_taint(pod, host.taints)
         if taint is not None:
-            yield FitFailure(
-                pod, AvoidReason.UNPREPARED, f"does not tolerate the Node's taint {taint}"
-            )
-        unmet = (
-            constraint
-            for constraint in node_constraints_of(pod, old)
-            if not constraint.is_met(host)
-        )
-        yield from (
-            FitFailure(pod, AvoidReason.UNPREPARED, constraint.description) for constraint in unmet
-        )
+            why = f"does not tolerate the Node's taint {taint}"
+            yield FitFailure(pod, AvoidReason.UNPREPARED, why)
+        for constraint in node_constraints_of(pod, old):
+            if not constraint.is_met(host):
+                yield FitFailure(pod, AvoidReason.UNPREPARED, constraint.description)
 
 
 def _check_pod_slots(
@@ -178,11 +172,8 @@ def _check_volumes(
         limit = limits.get(volume.driver)
         attached.add((driver, pod.namespace, volume.claim))
         if driver not in limits:
-            yield FitFailure(
-                pod,
-                AvoidReason.UNPREPARED,
-                f"needs the CSI driver {driver!r}, which the Node lacks",
-            )
+            why = f"needs the CSI driver {driver!r}, which the Node lacks"
+            yield FitFailure(pod, AvoidReason.UNPREPARED, why)
         elif limit is not None and sum(item[0] == driver for item in attached) > limit:
             why = (
                 f"cannot attach the volume of PersistentVolumeClaim {volume.claim!r} (the CSI"
@@ -248,11 +239,8 @@ def _check_anti_affinity(
                 and pod is not conflicting
                 and term_matches_pod(term, other, doubt=if_unknown)
             ):
-                yield FitFailure(
-                    pod,
-                    AvoidReason.OCCUPIED,
-                    f"must not share a node with Pod {conflicting.key} (anti-affinity)",
-                )
+                why = f"must not share a node with Pod {conflicting.key} (anti-affinity)"
+                yield FitFailure(pod, AvoidReason.OCCUPIED, why)
 
 
 def _check_affinity_and_spread(
@@ -271,11 +259,8 @@ def _check_affinity_and_spread(
         # a PodsMayWait Event warns about it.
         staying = (p for p in host_pods if not p.deleting and not p.is_daemon)
         matching = sum(term_matches_pod(term, other) for other in staying)
-        if (
-            matching
-            and matching + sum(term_matches_pod(term, other) for other in moving_pods)
-            > term.max_skew
-        ):
+        arriving = sum(term_matches_pod(term, other) for other in moving_pods)
+        if matching and matching + arriving > term.max_skew:
             why = (
                 f"would violate its topology spread by hostname (maxSkew: {term.max_skew},"
                 f" matching Pods already on the Node: {matching})"
@@ -337,17 +322,16 @@ def _check_resources(
             if amount > max(min(available + shortfall.get(name, zero), free.get(name, zero)), zero):
                 requested_text = format_quantity(amount)
                 available_text = format_quantity(max(available, zero))
+                why = f"requests {requested_text} of {name}, but the Node has only {available_text} left"
+                cause = AvoidReason.SMALL if name in NETWORK_RESOURCES else AvoidReason.OCCUPIED
                 # A device plugin advertises its resource only some time after the node has started.
                 advertised = host.allocatable.get(name, zero)
-                absent = is_extended(name) and advertised < devices.get(name, 1)
-                cause = AvoidReason.UNPREPARED if absent else AvoidReason.OCCUPIED
-                if name in NETWORK_RESOURCES and not absent:
-                    cause = AvoidReason.SMALL
-                why = (
-                    f"needs {name}, of which the Node advertises {format_quantity(advertised)} and the"
-                    f" old Node {format_quantity(devices[name])}. Configure the device plugin to"
-                    " advertise as many on new nodes, or move some of these Pods off the old Node"
-                    if absent and name in devices
-                    else f"requests {requested_text} of {name}, but the Node has only {available_text} left"
-                )
+                if is_extended(name) and advertised < devices.get(name, 1):
+                    cause = AvoidReason.UNPREPARED
+                    if name in devices:
+                        why = (
+                            f"needs {name}, of which the Node advertises {format_quantity(advertised)} and"
+                            f" the old Node {format_quantity(devices[name])}. Configure the device plugin to"
+                            " advertise as many on new nodes, or move some of these Pods off the old Node"
+                        )
                 yield FitFailure(pod, cause, why)

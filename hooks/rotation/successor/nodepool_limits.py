@@ -52,8 +52,9 @@ def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
     For example, 2 CPUs become 4 if the template allows only instances with 4 or more.
     """
     min_cpus, _ = cpu_count_range(pool)
-    below_minimum = min_cpus is not None and min_cpus > ceil(capacity.get("cpu", min_cpus))
-    return {**capacity, "cpu": Fraction(min_cpus or 0)} if below_minimum else capacity
+    if min_cpus is None or min_cpus <= ceil(capacity.get("cpu", min_cpus)):
+        return capacity
+    return {**capacity, "cpu": Fraction(min_cpus)}
 
 
 def has_no_room_for(pool: Pool, node: Node) -> bool:

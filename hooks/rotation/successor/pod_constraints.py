@@ -178,9 +178,9 @@ def combine_pod_constraints(
             for term in terms
         )
         option = next((item for item in options if item is not None), None)
-        if option is None and turn:
-            return combine_pod_constraints(pool, old, pods, surging=surging)
         if option is None:
+            if turn:
+                return combine_pod_constraints(pool, old, pods, surging=surging)
             return f"Pod {need.pod.key} {need.description}. {_explain_unmet(need, pool_requirements, old)}"
         combined = option
     return {key: combined[key] for key in sorted(combined) if key != names.NODEPOOL_LABEL}
@@ -195,11 +195,9 @@ def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Ter
     )
     # The same instance type should get the same labels. If the NodePool no longer allows the old instance
     # type, the label requirements are removed without a replacement.
-    return (
-        rest
-        if rest == term
-        else (*rest, *require_same_instance_type(old.labels, pool_requirements))
-    )
+    if rest == term:
+        return term
+    return (*rest, *require_same_instance_type(old.labels, pool_requirements))
 
 
 def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: Node) -> bool:

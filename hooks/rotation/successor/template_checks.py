@@ -72,30 +72,28 @@ def find_template_problem(
     if isinstance(label_requirements, str):
         return label_requirements
     ignores_pods = pool.static and mode is Mode.RECREATE
-    problem = (
-        _check_immovable_pods(pool, old, pods)
-        or _check_old_values_allowed(pool, old, label_requirements)
-        or (
-            None
-            if mode is Mode.SURGE
-            else _check_other_instance_types(pool, old, label_requirements)
-        )
-        or (
-            _check_static_pool(pool, old, moving_pods, label_requirements) if ignores_pods else None
-        )
+    problem = _check_immovable_pods(pool, old, pods) or _check_old_values_allowed(
+        pool, old, label_requirements
     )
-    (_, max_cpus) = cpu_count_range(pool)
+    if not problem and mode is not Mode.SURGE:
+        problem = _check_other_instance_types(pool, old, label_requirements)
+    if not problem and ignores_pods:
+        problem = _check_static_pool(pool, old, moving_pods, label_requirements)
+    _, max_cpus = cpu_count_range(pool)
     old_cpus = ceil(old.allocatable.get("cpu", 0))
     if problem or max_cpus is None or max_cpus > old_cpus:
         return problem
     # `daemon_sets` is called only here, when the new node's CPU count has to be checked.
-    free_cpu = max_cpus - daemon_overhead(pods, expected_daemon_pods(pool, old, daemon_sets())).get(
-        "cpu", Fraction(0)
-    )
-    problem = _check_cpu(moving_pods, free_cpu)
+    daemons = daemon_overhead(pods, expected_daemon_pods(pool, old, daemon_sets()))
+    free_cpu = max_cpus - daemons.get("cpu", Fraction(0))
+    # Each Pod must fit into what the new node has left after its DaemonSets.
+    for pod in moving_pods:
+        cpu = effective_requests(pod).get("cpu", Fraction(0))
+        if problem := _describe_lack_of_cpu(f"Pod {pod.key} requests", cpu, free_cpu):
+            return problem
     together = ignores_pods or (mode is Mode.SURGE and not in_rounds)
-    if problem or not together or max_cpus == old_cpus:
-        return problem
+    if not together or max_cpus == old_cpus:
+        return None
     total = total_requests(moving_pods).get("cpu", Fraction(0))
     problem = _describe_lack_of_cpu("The node's Pods together request", total, free_cpu)
     return problem if problem is None or ignores_pods else f"{problem}, {ROUNDS_ADVICE}"
@@ -204,18 +202,6 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
                 "the evicted Pod. Rotate this node with the Surge strategy, which provisions the "
                 "successor first"
             )
-    return None
-
-
-def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction) -> str | None:
-    """Return a message if one of the old node's Pods requests too much CPU for a new node, or else None.
-
-    ``free_cpu`` is what the new node has left after its DaemonSets.
-    """
-    for pod in pods:
-        cpu = effective_requests(pod).get("cpu", Fraction(0))
-        if problem := _describe_lack_of_cpu(f"Pod {pod.key} requests", cpu, free_cpu):
-            return problem
     return None
 
 
