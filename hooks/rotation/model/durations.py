@@ -48,8 +48,8 @@ NEVER: Final = datetime.max.replace(tzinfo=UTC)
 _COMPONENT: Final = re.compile(r"(?!\Z)([0-9]*)(?:\.([0-9]*))?([^0-9.]*)")
 _ZERO_COMPONENTS: Final = re.compile(r"(?<=[hm])0[ms]")
 _RFC3339: Final = re.compile(
-    r"([0-9]{4}-[0-9]{2}-[0-9]{2})[Tt]((?:[01][0-9]|2[0-3]):[0-9]{2}:[0-9]{2})(?:\.([0-9]+))?"
-    r"([Zz]|[+-](?:[01][0-9]|2[0-3]):[0-5][0-9])",
+    r"[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt](?:[01][0-9]|2[0-3]):[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?"
+    r"(?P<zone>[Zz]|[+-](?:[01][0-9]|2[0-3]):[0-5][0-9])",
 )
 
 
@@ -173,20 +173,17 @@ def elapsed(since: datetime, now: datetime) -> timedelta:
 def _parse(text: str, units: Mapping[str, int]) -> timedelta:
     # The length is checked before parsing, because malicious input may be megabytes long.
     if len(text) > _MAX_TEXT_LENGTH:
-        message = (
+        raise ValueError(
             f"the duration has {len(text)} characters, but at most {_MAX_TEXT_LENGTH} are allowed"
         )
-        raise ValueError(message)
     sign, body = (text[0], text[1:]) if text[:1] in {"-", "+"} else ("", text)
     if body == "0":
         return ZERO
     if not body:
-        message = f"{text!r} is not a duration such as 15m or 1h30m"
-        raise ValueError(message)
+        raise ValueError(f"{text!r} is not a duration such as 15m or 1h30m")
     nanos = sum(_parse_component(text, part, units) for part in _COMPONENT.finditer(body))
     if nanos > _MAX_NANOSECONDS:
-        message = f"the duration {text!r} is longer than the maximum of about 292 years"
-        raise ValueError(message)
+        raise ValueError(f"the duration {text!r} is longer than the maximum of about 292 years")
     return timedelta(microseconds=nanos // 1000) * (-1 if sign == "-" else 1)
 
 
@@ -194,21 +191,16 @@ def _parse_component(text: str, part: re.Match[str], units: Mapping[str, int]) -
     """Return the nanoseconds of one number and unit of ``text``, such as the ``17m`` in ``1h17m``."""
     whole, fraction, unit = part.groups()
     if not whole and not fraction:
-        message = f"{text!r} is not a duration such as 15m or 1h30m"
-        raise ValueError(message)
+        raise ValueError(f"{text!r} is not a duration such as 15m or 1h30m")
     if unit not in units:
         problem = f"has the unknown unit {unit!r}" if unit else "has a number without a unit"
-        message = (
-            f"the duration {text!r} {problem}. The valid units are {', '.join(_unit_names(units))}"
+        valid = sorted(
+            (name for name in units if name.isascii()), key=units.__getitem__, reverse=True
         )
-        raise ValueError(message)
+        raise ValueError(f"the duration {text!r} {problem}. The valid units are {', '.join(valid)}")
     unit_nanos = units[unit]
     fraction_nanos = int(fraction) * unit_nanos // 10 ** len(fraction) if fraction else 0
     return int(whole or "0") * unit_nanos + fraction_nanos
-
-
-def _unit_names(units: Mapping[str, int]) -> list[str]:
-    return sorted((name for name in units if name.isascii()), key=units.__getitem__, reverse=True)
 
 
 @lru_cache(maxsize=16_384)
@@ -217,14 +209,11 @@ def _parse_stamp(text: str) -> datetime | Malformed:
     match = _RFC3339.fullmatch(text)
     if match is None:
         return Malformed(text)
-    date, clock, fraction, zone = match.groups()
-    micros = f".{fraction[:6]:0<6}" if fraction else ""
-    offset = "+00:00" if zone in {"Z", "z"} else zone
     try:
-        return datetime.fromisoformat(f"{date}T{clock}{micros}{offset}").astimezone(UTC)
+        return datetime.fromisoformat(text.upper()).astimezone(UTC)
     except OverflowError:
         # For example, the last second of year 9999 in a zone west of UTC is in year 10000 in UTC.
-        return NEVER if zone.startswith("-") else ALWAYS
+        return NEVER if match["zone"].startswith("-") else ALWAYS
     except ValueError:
         return Malformed(text)
 

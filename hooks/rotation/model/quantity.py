@@ -28,7 +28,7 @@ _NANO: Final = 10**9
 
 _GRAMMAR: Final = re.compile(
     r"(?P<sign>[+-]?)"
-    r"(?:(?P<whole>[0-9]+)(?:\.(?P<part>[0-9]*))?|\.(?P<only_part>[0-9]+))"
+    r"(?P<number>[0-9]+(?:\.[0-9]*)?|\.[0-9]+)"
     r"(?:(?P<binary>[KMGTPE]i)|[eE](?P<exponent>[+-]?[0-9]+)|(?P<decimal>[numkMGTPE]))?"
 )
 
@@ -70,9 +70,7 @@ def _parse(text: str) -> Quantity:
     match = _GRAMMAR.fullmatch(text)
     if match is None:
         raise ValueError(f"{text!r} is not a quantity such as 500m, 2, 1.5Gi or 1e3")
-    part = match["part"] or match["only_part"] or ""
-    digits = (match["whole"] or "") + part
-    amount = Fraction(int(digits), 10 ** len(part)) * _suffix_multiplier(match)
+    amount = Fraction(match["number"]) * _suffix_multiplier(match)
     # As in Kubernetes, a quantity with a binary suffix is capped, and precision finer than nano is rounded
     # away from zero.
     if match["binary"]:
@@ -98,8 +96,6 @@ def _suffix_multiplier(match: re.Match[str]) -> Fraction:
 
 def format_quantity(amount: Quantity) -> str:
     """Format a resource quantity as a Kubernetes quantity string, such as ``2`` or ``1500m``."""
-    if amount.denominator == 1:
-        return str(amount.numerator)
     # Precision finer than nano is rounded away from zero.
     nanos = ceil(abs(amount) * _NANO)
     sign = "-" if amount < 0 else ""

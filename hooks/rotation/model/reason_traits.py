@@ -117,7 +117,7 @@ class Traits:
     @property
     def forcible(self) -> bool:
         """Whether the reason stops blocking a node on its last chance."""
-        return self.harm is Harm.REFUSED or self.harm is Harm.EVICTABLE
+        return self.harm in {Harm.REFUSED, Harm.EVICTABLE}
 
     @property
     def evictable(self) -> bool:
