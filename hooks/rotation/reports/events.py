@@ -34,7 +34,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
 from hooks.rotation.policy.ahead import is_ahead, why_ahead
 from hooks.rotation.successor.node_fit import Host, capacity_failure
-from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
+from hooks.rotation.successor.placeholder_size import ClampOutcome, ClampResult
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.scheduling_warnings import Risk
 from hooks.rotation.successor.spread import unwanted_neighbour
@@ -128,12 +128,16 @@ def phase_durations(lane: Lane, now: datetime) -> tuple[tuple[str, timedelta], .
     return tuple(phases)
 
 
+def _old_uid(view: View) -> str:
+    """Return the UID of the rotation's old NodeClaim, or "" if that is gone and was not recorded."""
+    return view.claim.uid if view.claim is not None else view.lane.anchor_uid or ""
+
+
 def expired_event(view: View) -> EmitEvent:
     """Return the RotationExpired Event, which reports that something else deleted the old NodeClaim.
 
     For example, Karpenter expired the NodeClaim during the rotation, before noderotation could delete it.
     """
-    uid = view.claim.uid if view.claim is not None else view.lane.anchor_uid
     return EmitEvent(
         name=_final_event_name(view),
         reason=Reason.ROTATION_EXPIRED,
@@ -141,7 +145,7 @@ def expired_event(view: View) -> EmitEvent:
         warning=True,
         kind=names.NODECLAIM_KIND,
         regarding=view.lane.claim,
-        regarding_uid=uid or "",
+        regarding_uid=_old_uid(view),
         note=(
             f"NodeClaim {view.lane.anchor} was deleted before noderotation could drain its"
             " node, for example by expiry, by an interruption or by a user. The rotation has"
@@ -239,18 +243,17 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
     """Return the Event that reports that the old NodeClaim was deleted without waiting for a new node."""
     pool = view.pool
     lane = view.lane
-    uid = view.claim.uid if view.claim is not None else lane.anchor_uid
     # With the Recreate strategy, such a deletion is normal. Neither Event's name includes a time, because
     # a NodeClaim is deleted only once.
     if lane.mode is Mode.RECREATE:
-        name = event_name(pool.uid, uid or "", lane.mode)
+        name = event_name(pool.uid, _old_uid(view), lane.mode)
         note = (
             f"Deleted NodeClaim {lane.anchor} without waiting for a successor, because the "
             "policy's strategy is Recreate."
         ) + _why_early(view, view.now)
         return event_about(pool, name, names.ROTATION_STARTED, note, view.now)
     # With any other strategy, the node was about to expire, so the Event is a warning.
-    name = event_name(pool.uid, uid or "", Reason.FORCEFUL_FALLBACK)
+    name = event_name(pool.uid, _old_uid(view), Reason.FORCEFUL_FALLBACK)
     note = (
         f"Deleted NodeClaim {lane.anchor} without waiting for a successor, because too "
         "little time was left before the node expires. Its Pods may be Pending until "
@@ -337,7 +340,10 @@ def clamp_events(
     reason = _CLAMP_REASONS.get(clamp.outcome)
     if reason is None:
         return ()
-    cuts = "; ".join(_format_clamped_resource(cut) for cut in clamp.cuts)
+    cuts = "; ".join(
+        f"{cut.resource}: {format_quantity(cut.wanted)} requested, {format_quantity(cut.limit)} available"
+        for cut in clamp.cuts
+    )
     notes = [_CLAMP_MESSAGES[clamp.outcome].format(cuts=cuts, limits=_advise_on_limits(pool))]
     if clamp.outcome is ClampOutcome.BAND_EXCEEDED:
         # The scheduler decides only during the drain which of the Pods no longer fit.
@@ -403,12 +409,6 @@ def spread_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
     return (attempt_event(rotation.pool, claim, names.SPREAD_NOT_KEPT, note, rotation.now),)
 
 
-def _format_clamped_resource(cut: ClampedResource) -> str:
-    wanted = format_quantity(cut.wanted)
-    limit = format_quantity(cut.limit)
-    return f"{cut.resource}: {wanted} requested, {limit} available"
-
-
 def drain_stuck_event(rotation: Rotation, since: datetime, blockers: str) -> EmitEvent:
     """Return the DrainStuck Event, which reports that the old node's drain is taking too long.
 
@@ -437,7 +437,7 @@ def _why_early(view: View, at: datetime) -> str:
     """Return a sentence, after a space, if the rotation starts before the node is due. Else return ""."""
     governed = view.governed
     claim = view.claim
-    if governed is None or claim is None or not governed.policy.rotate_ahead:
+    if governed is None or claim is None:
         return ""
     early = is_ahead(governed.situation.timetable, claim, at)
     return f" The node is not due yet, but {why_ahead(governed.policy)}." if early else ""

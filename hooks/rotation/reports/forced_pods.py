@@ -81,25 +81,15 @@ def forced_pods_events(view: View, decision: Decision) -> tuple[EmitEvent, ...]:
         f"Karpenter force-deletes these Pods on Node {claim.node_name} without an eviction, because the"
         f" node's terminationGracePeriod is running out: {format_name_list(decision.forced_pods)}."
     )
-    grace = grace_of(claim)
-    deadline = add_clamped(claim.deleting_since or view.now, grace)
+    deadline = add_clamped(claim.deleting_since or view.now, grace_of(claim))
     name = event_name(claim.uid, names.PODS_FORCED)
     event = event_about(claim, name, names.PODS_FORCED, note, view.now)
     advice = (
         "Check that the workloads have recovered, and what has blocked the eviction. `noderotation history"
         f" --node {claim.name}` lists all forced Pods."
     )
-    return (
-        replace(
-            event,
-            notice=Notice(
-                f"Pods were forced in NodePool {view.pool.name}",
-                advice,
-                deadline,
-                keeps_advice=True,
-            ),
-        ),
-    )
+    title = f"Pods were forced in NodePool {view.pool.name}"
+    return (replace(event, notice=Notice(title, advice, deadline, keeps_advice=True)),)
 
 
 def _pods_at_risk(rotation: Rotation) -> list[Pod]:

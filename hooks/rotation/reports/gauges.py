@@ -53,7 +53,7 @@ def claims_with_short_lead(view: View) -> list[Claim]:
     kind = attrgetter("expire_after", "termination_grace_period", "deleting_since")
     samples = {kind(claim): claim for claim in view.obs.claims}
     short = {key for key, claim in samples.items() if has_short_lead(policy, schedule, claim)}
-    return [claim for claim in view.obs.claims if kind(claim) in short] if short else []
+    return [claim for claim in view.obs.claims if kind(claim) in short]
 
 
 def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim]) -> PoolGauges:
@@ -61,20 +61,23 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     pool = view.pool
     claims = view.obs.claims
     # The expiry of a node whose Pods have all moved harms no workload.
-    deadlines = (deadline(c) for c in view.obs.remaining_claims if not _is_soaking(c))
+    deadlines = (deadline(c) for c in view.obs.remaining_claims if not c.progress.is_soaking)
     nearest = known(min(deadlines, default=NEVER))
     troubles = find_troubles(view)
+    unprotected = not view.policy.dry_run and bool(
+        protection_gaps([pool], view.obs.policies, view.now)
+    )
     base_figures = PoolGauges(
         in_progress=len(pool.active_lanes),
         waiting_drains=sum(lane.is_waiting for lane in pool.active_lanes),
-        soaking_moves=sum(map(_is_soaking, view.obs.remaining_claims)),
+        soaking_moves=sum(claim.progress.is_soaking for claim in view.obs.remaining_claims),
         returns=pool.returns.latest_of_each_node,
         troubles=troubles,
         present=_present_for_alerts(view, troubles),
         closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if pool.is_frozen(view.now) else ALWAYS,
-        unprotected=_is_unprotected(view),
+        unprotected=unprotected,
         handing_back=bool(pool.no_successor),
         drain_stuck=decision.reason is Reason.DRAIN_STUCK,
         retry_count=max(
@@ -126,12 +129,6 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     )
 
 
-def _is_unprotected(view: View) -> bool:
-    return not view.policy.dry_run and bool(
-        protection_gaps([view.pool], view.obs.policies, view.now)
-    )
-
-
 def _present_for_alerts(view: View, troubles: Sequence[Trouble]) -> Present | None:
     """Return the present state while a failure pages. At other times, it is not worth any read."""
     is_halted = current_halt(view) is not None
@@ -153,11 +150,6 @@ def _is_long(hold: Hold, calendar: Calendar, now: datetime) -> bool:
         return False
     opened, _ = calendar.last_window(closed - SECOND)
     return hold.since - opened <= _FIRST_QUERY_DELAY
-
-
-def _is_soaking(claim: Claim) -> bool:
-    """Return whether all Pods have left the node and been replaced, so that it is only the way back."""
-    return claim.progress.is_soaking
 
 
 def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:

@@ -54,7 +54,9 @@ def _held_by(pool: Pool, policy: Policy, now: datetime, *, suspended: bool) -> I
     )
     for check in POOL_CHECKS:
         blocker = check.run(situation)
-        if blocker is not None and blocker.held_by is not None:
+        if blocker is None:
+            continue
+        if blocker.held_by is not None:
             yield blocker.held_by
-        elif blocker is not None and not check.routine:
+        elif not check.routine:
             yield HeldBy(blocker.counted_as, blocker.reason.traits.meaning, blocker.until)

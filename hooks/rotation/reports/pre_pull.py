@@ -45,13 +45,13 @@ def pull_failed(wanted: Mapping[str, WantedImage], status: PullStatus) -> str:
     if not named:
         return f"An image cannot be pulled. {_quote(status)}"
     image = wanted[max(named, key=lambda key: len(references[key]))]
-    hint = (
-        ". That Pod has imagePullSecrets. If the image is private, name a Secret for it in"
-        " spec.prePull.imagePullSecrets"
-        if image.pod.has_pull_secrets
-        else ""
-    )
-    return f"{_describe(image)} cannot be pulled. {_quote(status)}{hint}"
+    text = f"{_describe(image)} cannot be pulled. {_quote(status)}"
+    if image.pod.has_pull_secrets:
+        text += (
+            ". That Pod has imagePullSecrets. If the image is private, name a Secret for it in"
+            " spec.prePull.imagePullSecrets"
+        )
+    return text
 
 
 def timed_out(
@@ -60,12 +60,13 @@ def timed_out(
     """Return the description of a pre-pull that ran out of time. ``early`` means that the node expires."""
     limit = f"within {format_go_duration(settings.timeout)} (spec.prePull.timeout)"
     ended = f"The pre-pull did not finish {'before the node had to be drained' if early else limit}"
-    if status is not None and status.throttled:
+    status = status or PullStatus()
+    if status.throttled:
         return (
             f"{ended}. The kubelet is limiting the rate of its pulls. Raise the timeout, or the"
             " kubelet's registryPullQPS and registryBurst"
         )
-    if status is not None and status.reason in PULL_ERRORS:
+    if status.reason in PULL_ERRORS:
         return f"{ended}. {pull_failed(missing, status)}"
     listed = join_for_event([image.reference[:_MAX_NAME] for image in missing.values()])
     return f"{ended}. These images may be missing: {listed[:_MAX_QUOTE]}"
@@ -157,10 +158,8 @@ def _skipped(images: ImageList) -> str:
 
 
 def _is_mentioned(reference: str, message: str) -> bool:
-    return (
-        re.search(rf"(?<![\w.-]){re.escape(reference)}(:latest)?(?![\w./@-]|:\w)", message)
-        is not None
-    )
+    pattern = rf"(?<![\w.-]){re.escape(reference)}(:latest)?(?![\w./@-]|:\w)"
+    return re.search(pattern, message) is not None
 
 
 def _describe(image: WantedImage) -> str:
@@ -172,8 +171,5 @@ def _quote(status: PullStatus) -> str:
     # The cause is at the end of the runtime's message.
     if len(message) > _MAX_QUOTE:
         message = f"{message[: _MAX_QUOTE // 2]} ... {message[-_MAX_QUOTE // 2 :]}"
-    return (
-        f"The kubelet reports {status.reason or 'no reason'}: {message.removesuffix('.')}".rstrip(
-            ": "
-        )
-    )
+    quote = f"The kubelet reports {status.reason or 'no reason'}: {message.removesuffix('.')}"
+    return quote.rstrip(": ")
