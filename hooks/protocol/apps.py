@@ -36,11 +36,10 @@ from hooks.protocol.apps_shapes import (
 from hooks.protocol.common_fields import READY, is_condition_true, replica_failure, transition_time
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
-from hooks.rotation.model.parsed import Malformed, ParsedTime
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.selectors import format_selector, matches
 
 _ROLLING_UPDATE: Final = "RollingUpdate"
-_POD_TEMPLATE_HASH: Final = "pod-template-hash"
 _MAX_REVISION_DIGITS: Final = 18
 """The maximum number of digits in a Deployment revision, which must fit a signed 64-bit integer."""
 
@@ -116,6 +115,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
     available = (status.get("availableReplicas") or 0) if spec.get("minReadySeconds") else ready
     selector = placement.selector(spec.get("selector"))
     labels = (template.get("metadata") or {}).get("labels") or {}
+    pod_annotations = (template.get("metadata") or {}).get("annotations") or {}
     return Deployment(
         namespace=meta["namespace"],
         name=meta["name"],
@@ -132,7 +132,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         pod_labels=labels,
         shares_node=_attracts_itself(pod_spec, meta["namespace"], labels),
         pinned=bool(pod_spec.get("nodeName")),
-        last_restart=_last_restart(template),
+        last_restart=parse_timestamp(pod_annotations.get(names.POD_TEMPLATE_RESTARTED_AT)),
         selector=format_selector(selector) if selector else "",
         min_ready=timedelta(seconds=spec.get("minReadySeconds") or 0),
         claims=_claims(pod_spec),
@@ -208,13 +208,8 @@ def _without_hash(template: TemplateShape) -> Mapping[str, object]:
     """
     meta = template.get("metadata") or {}
     labels = meta.get("labels") or {}
-    other_labels = {key: value for key, value in labels.items() if key != _POD_TEMPLATE_HASH}
+    other_labels = {k: v for k, v in labels.items() if k != names.POD_TEMPLATE_HASH_LABEL}
     return {**template, "metadata": {**meta, "labels": other_labels}}
-
-
-def _last_restart(template: TemplateShape) -> ParsedTime:
-    annotations = (template.get("metadata") or {}).get("annotations") or {}
-    return parse_timestamp(annotations.get(names.POD_TEMPLATE_RESTARTED_AT))
 
 
 def parse_strategy(shape: StrategyShape | None) -> Strategy:

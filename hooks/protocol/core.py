@@ -43,6 +43,7 @@ from hooks.protocol.core_shapes import (
 )
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.images import images_of, pull_status_of
+from hooks.protocol.ownership import member_at
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import ALWAYS, NEVER, known, parse_time, parse_timestamp
 from hooks.rotation.model.nodes import Node
@@ -54,11 +55,8 @@ from hooks.rotation.successor.pod_requests import max_resources
 
 _CRITICAL_CLASSES: Final = frozenset({"system-cluster-critical", "system-node-critical"})
 _ALWAYS: Final = "Always"
-_ALWAYS_ALLOW: Final = "AlwaysAllow"
 _INFEASIBLE: Final = "Infeasible"
 
-_NO_SCHEDULE: Final = "NoSchedule"
-_NODECLAIM: Final = "NodeClaim"
 _BUILTIN_API_VERSIONS: Final = frozenset({None, "apps/v1", "batch/v1"})
 _MAX_GRACE_SECONDS: Final = 10**9
 _MAX_GENERATED_PREFIX: Final = 58
@@ -125,7 +123,7 @@ def parse_pdb(value: object) -> Budget:
         selector=placement.selector(spec.get("selector")) or NO_PODS,
         allowed=status.get("disruptionsAllowed") or 0,
         enough_healthy=(status.get("currentHealthy") or 0) >= desired_healthy > 0,
-        always_evicts_unhealthy=spec.get("unhealthyPodEvictionPolicy") == _ALWAYS_ALLOW,
+        always_evicts_unhealthy=spec.get("unhealthyPodEvictionPolicy") == "AlwaysAllow",
         never_allows=allows_none or sync_failed or expects_none or desired_healthy >= expected > 0,
         expected=expected,
         spare=max(expected - desired_healthy, 0),
@@ -151,15 +149,16 @@ def _last_written(meta: ObjectMeta) -> datetime:
     """Return the latest time at which the object's spec can have been changed, or NEVER if it is unknown."""
     if (meta.get("generation") or 1) == 1:
         return parse_time(meta.get("creationTimestamp"), NEVER)
+    times = (member_at(each, "time") for each in _managers_of(meta, "f:spec"))
+    return parse_time(max((at for at in times if isinstance(at, str)), default=None), NEVER)
+
+
+def _managers_of(meta: ObjectMeta, *path: str) -> list[object]:
+    """Return the entries of ``managedFields`` that list the field at ``path``."""
     managers = meta.get("managedFields")
-    times = []
-    for manager in managers if isinstance(managers, list) else ():
-        match manager:
-            case {"fieldsV1": {"f:spec": _}, "time": str(time)}:
-                times.append(time)
-            case _:
-                continue
-    return parse_time(max(times, default=None), NEVER)
+    if not isinstance(managers, list):
+        return []
+    return [each for each in managers if member_at(each, "fieldsV1", *path) is not None]
 
 
 def node_from(shape: NodeShape) -> Node:
@@ -170,11 +169,12 @@ def node_from(shape: NodeShape) -> Node:
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
     annotations, labels = meta.get("annotations") or {}, meta.get("labels") or {}
+    owners = meta.get("ownerReferences") or ()
     return Node(
         name=meta["name"],
         uid=meta.get("uid") or "",
         resource_version=meta.get("resourceVersion") or "",
-        owner_claim=_owner_nodeclaim(meta.get("ownerReferences")),
+        owner_claim=next((each["name"] for each in owners if each["kind"] == "NodeClaim"), None),
         labels=labels,
         surge_for=annotations.get("surge_for"),
         surge_for_label=labels.get(names.SURGE_FOR),
@@ -280,7 +280,7 @@ def pod_from(shape: PodShape) -> Pod:
             seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)
         ),
         ready_since=transition_time(status.get("conditions"), READY, ALWAYS),
-        images=images_of(spec, status),
+        images=images_of(spec, states),
         has_pull_secrets=bool(spec.get("imagePullSecrets")),
         pull_status=pull_status_of(spec, status)
         if meta["name"].startswith(names.PRE_PULL_PREFIX)
@@ -290,7 +290,7 @@ def pod_from(shape: PodShape) -> Pod:
         do_not_disrupt=_users_do_not_disrupt(annotations),
         move_in_window=annotations.get("move_in_window"),
         outlives_drain=any(
-            each.covers(names.DISRUPTED_TAINT, _NO_SCHEDULE, "") for each in tolerations
+            each.covers(names.DISRUPTED_TAINT, "NoSchedule", "") for each in tolerations
         ),
         conditions=tuple(
             (entry["type"], entry["status"], entry.get("message") or "")
@@ -324,23 +324,8 @@ def _was_assigned_at_creation(shape: PodShape) -> bool:
     meta, node = shape["metadata"], (shape.get("spec") or {}).get("nodeName")
     # The scheduler's binding leaves no entry in `managedFields`, but a creator that sets the field does.
     # kubectl omits `managedFields` from its output, so a Pod that is named after its node counts too.
-    managers = meta.get("managedFields")
-    return bool(node) and (
-        meta["name"].endswith(f"-{node}")
-        or (isinstance(managers, list) and any(map(_manages_node_name, managers)))
-    )
-
-
-def _manages_node_name(manager: object) -> bool:
-    match manager:
-        case {"fieldsV1": {"f:spec": {"f:nodeName": _}}}:
-            return True
-        case _:
-            return False
-
-
-def _owner_nodeclaim(owners: Iterable[OwnerShape] | None) -> str | None:
-    return next((owner["name"] for owner in owners or () if owner["kind"] == _NODECLAIM), None)
+    is_named_after_node = meta["name"].endswith(f"-{node}")
+    return bool(node and (is_named_after_node or _managers_of(meta, "f:spec", "f:nodeName")))
 
 
 def _controller(owners: Iterable[OwnerShape] | None) -> OwnerShape:

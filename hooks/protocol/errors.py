@@ -17,9 +17,6 @@ class ShapeError(Exception):
     client. Code that catches this error must not act on the invalid input.
     """
 
-    field: str
-    message: str
-
     def __init__(self, field: str, message: str) -> None:
         """Store the field path and the message, and set the exception's text to ``field: message``."""
         super().__init__(f"{field}: {message}")

@@ -1,5 +1,6 @@
 """Parsing of the images of a Pod, and of the status of a pre-pull Pod."""
 
+from collections.abc import Iterable
 from typing import Final
 
 from hooks import names
@@ -9,12 +10,8 @@ from hooks.rotation.model.images import Image, PullStatus
 _PULL_ERRORS: Final = frozenset({"ErrImagePull", "ImagePullBackOff"})
 
 
-def images_of(spec: PodSpec, status: PodStatus) -> tuple[Image, ...]:
+def images_of(spec: PodSpec, statuses: Iterable[ResourceStatus]) -> tuple[Image, ...]:
     """Return the images of a Pod's init containers, containers and image volumes."""
-    statuses = (
-        *(status.get("initContainerStatuses") or ()),
-        *(status.get("containerStatuses") or ()),
-    )
     failing = {
         each.get("name") for each in statuses if _waiting(each).get("reason") in _PULL_ERRORS
     }

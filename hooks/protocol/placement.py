@@ -105,10 +105,9 @@ def _parse_terms(
             pod_selector, match_labels=tuple(sorted({*pod_selector.match_labels, *shared_labels}))
         )
         namespace_selector = _validated_selector(shape.get("namespaceSelector"), field)
-        default_namespaces = (
-            () if namespace_selector is not None else (meta.get("namespace") or "",)
-        )
-        namespaces = tuple(shape.get("namespaces") or default_namespaces)
+        namespaces = tuple(shape.get("namespaces") or ())
+        if not namespaces and namespace_selector is None:
+            namespaces = (meta.get("namespace") or "",)
         terms.append(
             PodTerm(
                 shape["topologyKey"],

@@ -55,15 +55,10 @@ def format_field_path(location: Sequence[str | int]) -> str:
 
 def _shape_error(error: ValidationError) -> ShapeError:
     first = error.errors(include_url=False, include_context=False, include_input=False)[0]
-    return ShapeError(
-        format_field_path(first["loc"]) or "body", _error_message(first["type"], first["msg"])
-    )
-
-
-def _error_message(kind: str, message: str) -> str:
-    if kind == "missing":
-        return "is missing"
-    if kind == "dict_type":
+    message = first["msg"].replace("Input should be", "should be", 1)
+    if first["type"] == "missing":
+        message = "is missing"
+    elif first["type"] == "dict_type":
         # For input that is already parsed, pydantic would ask for a Python "dictionary".
-        return "should be an object"
-    return message.replace("Input should be", "should be", 1)
+        message = "should be an object"
+    return ShapeError(format_field_path(first["loc"]) or "body", message)

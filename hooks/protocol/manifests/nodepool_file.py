@@ -26,6 +26,7 @@ from hooks.protocol.manifests.errors import (
     validation_findings,
 )
 from hooks.protocol.manifests.unknown_fields import Fields, misplaced_field_advice
+from hooks.protocol.ownership import member_at
 from hooks.protocol.policy_formats import LABEL_VALUE_MESSAGE
 from hooks.protocol.validation import adapter_for, format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
@@ -108,9 +109,8 @@ def _normalize(value: Mapping[str, Any]) -> Json:
     string.
     """
     stored = _without_nulls(value)
-    metadata = value.get("metadata")
     for kind in ("labels", "annotations"):
-        entries = metadata.get(kind) if isinstance(metadata, dict) else None
+        entries = member_at(value.get("metadata"), kind)
         if isinstance(entries, dict):
             filled = {key: "" if text is None else text for key, text in entries.items()}
             stored["metadata"][kind] = filled
@@ -127,10 +127,8 @@ def _without_nulls(value: Mapping[str, Any]) -> Json:
 
 def _dict_at(value: Json, *place: str) -> Json:
     """Return the nested dictionary at the path ``place``, or an empty dictionary if there is none."""
-    current: Any = value
-    for step in place:
-        current = current.get(step) if isinstance(current, dict) else None
-    return current if isinstance(current, dict) else {}
+    member = member_at(value, *place)
+    return member if isinstance(member, dict) else {}
 
 
 def _delete_field(value: Json, place: Location) -> None:
