@@ -19,8 +19,14 @@ class Metric(NamedTuple):
     help_text: str
 
 
+_pool_gauges: Final[list[Metric]] = []
+
+
 def _gauge(name: str, meaning: str) -> Metric:
-    return Metric(f"noderotation_{name}", "gauge", ("nodepool",), meaning)
+    """Define a gauge with one series for each NodePool, and add it to :data:`POOL_GAUGES`."""
+    metric = Metric(f"noderotation_{name}", "gauge", ("nodepool",), meaning)
+    _pool_gauges.append(metric)
+    return metric
 
 
 CANDIDATES: Final = _gauge(
@@ -101,13 +107,13 @@ CANARY: Final = _gauge(
     "canary_active",
     "1 while a single rotation is testing a new node image or NodePool template.",
 )
-ROTATE_AHEAD_NODES: Final = _gauge(
-    "rotate_ahead_nodes",
-    "Number of NodeClaims that noderotation plans to rotate before they are due.",
-)
 DRIFT_LOOP: Final = _gauge(
     "drift_loop",
     "1 after noderotation has found that Karpenter marks new nodes as Drifted right after creation.",
+)
+ROTATE_AHEAD_NODES: Final = _gauge(
+    "rotate_ahead_nodes",
+    "Number of NodeClaims that noderotation plans to rotate before they are due.",
 )
 HEALTH_UNKNOWN: Final = _gauge(
     "health_unknown", "1 while a rotation waits because a workload's health cannot be determined."
@@ -267,41 +273,7 @@ CERTIFICATE_NOT_AFTER: Final = Metric(
     "Unix time at which the eviction webhook's TLS certificate expires.",
 )
 
-POOL_GAUGES: Final = (
-    CANDIDATES,
-    IN_PROGRESS,
-    WINDOW_ACTIVE,
-    CONFLICT,
-    FREEZE_UNTIL,
-    AGE_THRESHOLD,
-    MAX_AGE,
-    CHANCES,
-    CAPACITY,
-    ROTATION_TIME_ESTIMATE,
-    ROTATION_TIME_BOUND,
-    WINDOW_PERIOD,
-    SHORT_LEAD,
-    DRAIN_STUCK,
-    RETRY_COUNT,
-    NEXT_WINDOW,
-    DEADLINE_SLACK,
-    HALTED,
-    VERIFYING,
-    VERIFICATIONS_OVERDUE,
-    WAITING_DRAINS,
-    CANARY,
-    DRIFT_LOOP,
-    ROTATE_AHEAD_NODES,
-    HEALTH_UNKNOWN,
-    CLOSED_NODES,
-    OLDEST_NODE_AGE,
-    SOAKING_MOVES,
-    MOVE_NOT_PERMITTED,
-    UNPROTECTED,
-    HANDING_BACK,
-    LONG_HOLD,
-    HALT_URGENT,
-)
+POOL_GAUGES: Final = tuple(_pool_gauges)
 """The gauges that are recomputed in every sync of a NodePool."""
 HOOK_SERVER_METRICS: Final = (
     *POOL_GAUGES,
