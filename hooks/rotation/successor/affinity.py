@@ -8,7 +8,7 @@ node is available, the policy's labels become preferences. The Pods' constraints
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from itertools import islice
+from itertools import chain, islice
 from typing import Any, Final
 
 from hooks import names
@@ -170,19 +170,15 @@ def choose_node_affinity(
     reserved = _reservation_keys(policy, node)
     relaxed = _keys_to_relax(pool, [key for key in policy.required if key not in reserved], claim)
     kept = [key for key in policy.required if key not in (*reserved, *relaxed)]
-    required: list[Requirement] = []
-    for key in dict.fromkeys((*kept, *pod_requirements)):
-        from_policy = requirements_matching_node((key,) if key in kept else (), *sources)
-        from_pods = pod_requirements.get(key, ())
-        required += (
-            (intersect_requirements((*from_policy, *from_pods), ()) or from_pods)
-            if from_pods
-            else from_policy
-        )
+    required = {key: requirements_matching_node((key,), *sources) for key in kept}
+    for key, from_pods in pod_requirements.items():
+        # If the Pods rule out the old node's value, their requirement wins over the policy's.
+        both = (*required.get(key, ()), *from_pods)
+        required[key] = intersect_requirements(both, ()) or from_pods
     preferred_keys = (key for key in (*policy.preferred, *relaxed) if key not in kept)
     dropped = unmatchable_keys((*policy.required, *policy.preferred), *sources)
     return NodeAffinityRules(
-        tuple(required),
+        tuple(chain.from_iterable(required.values())),
         requirements_matching_node(preferred_keys, *sources),
         dropped,
         (*reserved, *relaxed),

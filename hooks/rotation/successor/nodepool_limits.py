@@ -81,9 +81,10 @@ def limits_blocking_successor(
     """
     pool = obs.pool
     # Read from the API server only if the NodePool has limits.
-    current = reader.claim(claim.name) if pool.limits else None
-    node = None if current is None else reader.node(claim.node_name)
-    if current is None or node is None:
+    if not pool.limits or (current := reader.claim(claim.name)) is None:
+        return ()
+    node = reader.node(claim.node_name)
+    if node is None:
         return ()
     pods = reader.pods_on(claim.node_name)
     old_size = max_resources(
