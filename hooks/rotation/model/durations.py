@@ -8,6 +8,7 @@ means.
 import re
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
+from fractions import Fraction
 from functools import lru_cache
 from types import MappingProxyType
 from typing import Final
@@ -45,7 +46,7 @@ ALWAYS: Final = datetime.min.replace(tzinfo=UTC)
 NEVER: Final = datetime.max.replace(tzinfo=UTC)
 """The time of something that does not happen, such as the expiry of a node with ``expireAfter: Never``."""
 
-_COMPONENT: Final = re.compile(r"(?!\Z)([0-9]*)(?:\.([0-9]*))?([^0-9.]*)")
+_COMPONENT: Final = re.compile(r"(?!\Z)([0-9]*(?:\.[0-9]*)?)([^0-9.]*)")
 _ZERO_COMPONENTS: Final = re.compile(r"(?<=[hm])0[ms]")
 _RFC3339: Final = re.compile(
     r"[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt](?:[01][0-9]|2[0-3]):[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?"
@@ -189,8 +190,8 @@ def _parse(text: str, units: Mapping[str, int]) -> timedelta:
 
 def _parse_component(text: str, part: re.Match[str], units: Mapping[str, int]) -> int:
     """Return the nanoseconds of one number and unit of ``text``, such as the ``17m`` in ``1h17m``."""
-    whole, fraction, unit = part.groups()
-    if not whole and not fraction:
+    number, unit = part.groups()
+    if not number.strip("."):
         raise ValueError(f"{text!r} is not a duration such as 15m or 1h30m")
     if unit not in units:
         problem = f"has the unknown unit {unit!r}" if unit else "has a number without a unit"
@@ -198,9 +199,7 @@ def _parse_component(text: str, part: re.Match[str], units: Mapping[str, int]) -
             (name for name in units if name.isascii()), key=units.__getitem__, reverse=True
         )
         raise ValueError(f"the duration {text!r} {problem}. The valid units are {', '.join(valid)}")
-    unit_nanos = units[unit]
-    fraction_nanos = int(fraction) * unit_nanos // 10 ** len(fraction) if fraction else 0
-    return int(whole or "0") * unit_nanos + fraction_nanos
+    return int(Fraction(number) * units[unit])
 
 
 @lru_cache(maxsize=16_384)
