@@ -21,6 +21,7 @@ from hooks.rotation.reports.ready_condition import (
     MAX_MESSAGE_LENGTH,
     PreviousCondition,
     SelectedPools,
+    transition_time,
 )
 from hooks.rotation.state.halt import describe_halt, halt_of, status_advice
 
@@ -132,5 +133,5 @@ def _condition(
     others = pools[_MAX_DESCRIBED_POOLS:]
     if others:
         parts.append(f"{about_others}: {format_name_list(others)}.")
-    since = shown.since if shown is not None and shown.status == CONDITION_TRUE else now
+    since = transition_time(shown, CONDITION_TRUE, now)
     return TroubleCondition(reason, " ".join(parts)[:MAX_MESSAGE_LENGTH], since)
