@@ -20,8 +20,8 @@ def amounts(values: Mapping[str, str]) -> Resources:
     return {name: parse_quantity(text) for name, text in values.items()}
 
 
-def cut(resource: str, wanted: str, limit: str, band: str | None = None) -> ClampedResource:
-    measured = None if band is None else parse_quantity(band)
+def cut(resource: str, wanted: str, limit: str, band: str = "0") -> ClampedResource:
+    measured = parse_quantity(band)
     return ClampedResource(resource, parse_quantity(wanted), parse_quantity(limit), measured)
 
 
