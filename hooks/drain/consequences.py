@@ -4,7 +4,7 @@ The decision table in :mod:`hooks.drain.verdict` decides whether an eviction is 
 that table names the function in this module that builds the row's messages, patch and Events.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -35,7 +35,7 @@ _CONSENT: Final = f'the Deployment\'s annotation {names.DRAIN_ALLOW_OVERLAP} to 
 _SECOND: Final = timedelta(seconds=1)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, kw_only=True)
 class Consequences:
     """What the webhook does besides allowing or denying an eviction: messages, a Deployment patch, Events."""
 
@@ -43,7 +43,9 @@ class Consequences:
     """The reason for a denial, shown to the client that asked for the eviction."""
     warnings: tuple[str, ...] = ()
     """The AdmissionReview warnings that the client sees when the eviction is allowed."""
+    # The caller must apply the patch successfully before sending the response.
     patch: PatchDeployment | None = None
+    # The Events to create after the response.
     announcements: tuple[DeploymentEvent, ...] = ()
     counts: bool = False
     """Whether this denial counts towards the maximum time for which the Pod's eviction may be denied.
@@ -52,58 +54,32 @@ class Consequences:
     denial that counts is kept in :class:`hooks.drain.model.DenialHistory`.
     """
     pod_annotations: tuple[tuple[str, str], ...] = ()
+    """The annotations to set on the Pod after the patch. If that fails, the answer stays the same."""
     until: datetime | None = None
     """When the delay times out, or None if the eviction is allowed."""
 
 
-@dataclass(frozen=True, slots=True)
-class Verdict:
+@dataclass(frozen=True)
+class Verdict(Consequences):
     """The decision to allow or deny an eviction, with its reason, messages, Deployment patch and Events."""
 
     answer: Answer
     reason: Reason
-    message: str = ""
-    warnings: tuple[str, ...] = ()
-    # The caller must apply the patch successfully before sending the response.
-    patch: PatchDeployment | None = None
-    # The Events to create after the response.
-    announcements: tuple[DeploymentEvent, ...] = ()
     findings: tuple[Finding, ...] = ()
     deployment: str = ""
     """The Deployment's namespace/name, for the log. Empty if no Deployment was read."""
-    counts: bool = False
-    """Whether this denial counts towards the maximum time for which the Pod's eviction may be denied."""
-    pod_annotations: tuple[tuple[str, str], ...] = ()
-    """The annotations to set on the Pod after the patch. If that fails, the answer stays the same."""
-    until: datetime | None = None
-    """When the delay times out, or None if the eviction is allowed."""
 
 
 def build_verdict(
     facts: Facts, answer: Answer, reason: Reason, consequences: Consequences
 ) -> Verdict:
     """Return a Verdict that combines the answer (allow or deny) with its reason and Consequences."""
-    read_result = facts.case.deployment
-    deployment = read_result if isinstance(read_result, Deployment) else None
-    return Verdict(
-        answer=answer,
-        reason=reason,
-        message=consequences.message,
-        warnings=consequences.warnings,
-        patch=consequences.patch,
-        announcements=consequences.announcements,
-        # If the Pod's Deployment has been read, also report the Deployment's invalid annotations.
-        findings=validate_annotations(deployment, facts.terms) if deployment else (),
-        deployment=deployment.key if deployment else "",
-        counts=consequences.counts,
-        pod_annotations=consequences.pod_annotations,
-        until=consequences.until,
-    )
-
-
-def no_consequences(_: Facts) -> Consequences:
-    """Return an empty result, for an eviction decision that needs no message, patch or Event."""
-    return Consequences()
+    deployment = facts.case.deployment
+    if not isinstance(deployment, Deployment):
+        return Verdict(answer, reason, **vars(consequences))
+    # If the Pod's Deployment has been read, also report the Deployment's invalid annotations.
+    findings = validate_annotations(deployment, facts.terms)
+    return Verdict(answer, reason, findings, deployment.key, **vars(consequences))
 
 
 def not_an_eviction(_: Facts) -> Consequences:
@@ -127,7 +103,7 @@ def pod_not_read(facts: Facts) -> Consequences:
     review = facts.review
     since = facts.case.remembered.denied_since or facts.terms.now
     return Consequences(
-        f"{MESSAGE_PREFIX}: The webhook failed to get Pod {review.namespace}/{review.pod}"
+        message=f"{MESSAGE_PREFIX}: The webhook failed to get Pod {review.namespace}/{review.pod}"
         f" ({_read_error(facts.case.pod)}). Retry the eviction.",
         counts=True,
         until=since + facts.terms.rollout_timeout,
@@ -202,10 +178,7 @@ def volume_not_shared(facts: Facts) -> Consequences:
     """Return Consequences with a warning and an Event: a replacement cannot or must not share a volume."""
     deployment = facts.deployment
     if not facts.single_node_claim:
-        note = describe_exclusive_volume(deployment, facts.exclusive_volume)
-        # As in `no_successor_first`, the sync hook reports the same for a request that it cancels.
-        key = facts.tracking.stamp if facts.is_tracked else facts.pod.uid
-        return warn_with_event(facts, names.DRAIN_IMPOSSIBLE, key, note)
+        return _no_rollout(facts, describe_exclusive_volume(deployment, facts.exclusive_volume))
     consent = f", and set {_CONSENT} if two Pods may write to it" if facts.exclusive_volume else ""
     note = (
         f"Deployment {deployment.key} will have downtime when its last Pod is evicted. A"
@@ -255,14 +228,15 @@ def no_successor_first(facts: Facts) -> Consequences:
 
     Both name the field that is responsible, such as ``spec.paused``. The webhook allows the eviction.
     """
-    deployment = facts.deployment
+    return _no_rollout(facts, describe_obstacle(facts.deployment))
+
+
+def _no_rollout(facts: Facts, note: str) -> Consequences:
     # The Event is emitted once for each Pod. If the webhook has already requested a rollout, the Event is
-    # emitted once for that request instead. The Deployment's sync hook then cancels the request.
-    note, event_key = (
-        describe_obstacle(deployment),
-        facts.tracking.stamp if facts.is_tracked else facts.pod.uid,
-    )
-    return warn_with_event(facts, names.DRAIN_IMPOSSIBLE, event_key, note)
+    # emitted once for that request instead. The Deployment's sync hook then cancels the request, and
+    # reports the same.
+    key = facts.tracking.stamp if facts.is_tracked else facts.pod.uid
+    return warn_with_event(facts, names.DRAIN_IMPOSSIBLE, key, note)
 
 
 def describe_obstacle(deployment: Deployment) -> str:
@@ -300,7 +274,7 @@ def adopt_rollout(facts: Facts) -> Consequences:
 
     They contain the denial message, Events, and a patch that records the wait on the Deployment.
     """
-    since = _new_request_stamp(facts)
+    since = format_stamp(_new_request_time(facts))
     note = f"The eviction of Pod {facts.pod.name} is delayed because a rollout is already replacing the Pod."
     # The patch writes the same time to two Deployment annotations. `restarted-at` records that an
     # eviction is waiting. `rolled-for` tells the Deployment's sync hook not to start another rollout.
@@ -319,7 +293,7 @@ def request_rollout(facts: Facts) -> Consequences:
     # The patch sets the Deployment's `restarted-at` annotation, which asks the sync hook for a rollout.
     # The patch also removes the `rolled-for` annotation, which marks a rollout as started. A value left
     # by an earlier rollout could otherwise be mistaken for the start of this one.
-    return _begin_tracking(facts, note, _new_request_stamp(facts), rolled_for=None)
+    return _begin_tracking(facts, note, format_stamp(_new_request_time(facts)), rolled_for=None)
 
 
 def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | None) -> Consequences:
@@ -327,37 +301,26 @@ def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | No
 
     ``note`` explains the wait to the user, and ``since`` is the time at which the wait starts.
     """
-    deployment = facts.deployment
-    denial = _deny(facts, note, since)
-    return Consequences(
-        message=denial.message,
-        until=denial.until,
+    deployment, pod, now = facts.deployment, facts.pod, facts.terms.now
+    events = [triggered_event(deployment, since, note, now)]
+    if facts.successor_may_use_same_node:
+        # Only warn. The rollout is worth doing anyway, because the scheduler may choose another Node.
+        warning = (
+            f"The replacement for Pod {pod.name} may be scheduled on Node {pod.node_name},"
+            f" although that Node is being drained. {scheduling_advice(deployment)}"
+        )
+        events.append(build_event(deployment, names.DRAIN_NODE_TOLERATED, since, warning, now))
+    return replace(
+        _deny(facts, note, since),
         pod_annotations=annotations_for_replaced_pod(facts),
         counts=True,
         patch=build_patch(
             deployment,
             (names.DRAIN_RESTARTED_AT, since),
             (names.DRAIN_ROLLED_FOR, rolled_for),
-            (names.DRAIN_LAST_POD_UID, facts.pod.uid),
+            (names.DRAIN_LAST_POD_UID, pod.uid),
         ),
-        announcements=(
-            triggered_event(deployment, since, note, facts.terms.now),
-            *_node_tolerated_events(facts, since),
-        ),
-    )
-
-
-def _node_tolerated_events(facts: Facts, since: str) -> tuple[DeploymentEvent, ...]:
-    """Return a warning Event if the new Pod could be scheduled on the draining Node, otherwise no Events."""
-    if not facts.successor_may_use_same_node:
-        return ()
-    # Only warn. The rollout is worth doing anyway, because the scheduler may choose another Node.
-    note = (
-        f"The replacement for Pod {facts.pod.name} may be scheduled on Node {facts.pod.node_name},"
-        f" although that Node is being drained. {scheduling_advice(facts.deployment)}"
-    )
-    return (
-        build_event(facts.deployment, names.DRAIN_NODE_TOLERATED, since, note, facts.terms.now),
+        announcements=tuple(events),
     )
 
 
@@ -378,7 +341,7 @@ def _deny(facts: Facts, cause: str, since: str) -> Consequences:
     deployment, terms = facts.deployment, facts.terms
     until = facts.tracking.until or _new_request_time(facts) + timeout_of(deployment, terms)
     return Consequences(
-        f"{MESSAGE_PREFIX}: {cause} The wait for a new Pod of Deployment {deployment.key}"
+        message=f"{MESSAGE_PREFIX}: {cause} The wait for a new Pod of Deployment {deployment.key}"
         f" began at {since} and"
         f" times out at {format_stamp(until)}.",
         counts=not facts.is_for_another_pod,
@@ -388,10 +351,6 @@ def _deny(facts: Facts, cause: str, since: str) -> Consequences:
 
 def _warn(text: str) -> Consequences:
     return Consequences(warnings=(f"{MESSAGE_PREFIX}: {text}",))
-
-
-def _new_request_stamp(facts: Facts) -> str:
-    return format_stamp(_new_request_time(facts))
 
 
 def _new_request_time(facts: Facts) -> datetime:

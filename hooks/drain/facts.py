@@ -24,8 +24,6 @@ from hooks.drain.model import (
 )
 from hooks.drain.tracking import State, Tracking, timeout_of, tracking_of
 
-_FINISHED_PHASES = frozenset({"Succeeded", "Failed"})
-
 
 def _require[T](value: T | ReadFailure | Unread | None) -> T:
     """Return the given Kubernetes object, or raise LookupError if it is unread, missing or failed to load."""
@@ -84,9 +82,9 @@ class Facts:
         if after is Kind.POD and self.case.pod is Unread.UNREAD:
             return Read(Kind.POD, self.review.namespace, self.review.pod)
         if after is Kind.REPLICA_SET and self.case.replica_set is Unread.UNREAD:
-            return Read(after, self.pod.namespace, _require(self._replica_set_owner).name)
+            return Read(after, self.pod.namespace, _require(self.replica_set_owner).name)
         if after is Kind.DEPLOYMENT and self.case.deployment is Unread.UNREAD:
-            return Read(after, self.pod.namespace, _require(self._deployment_owner).name)
+            return Read(after, self.pod.namespace, _require(self.deployment_owner).name)
         # A Pod that is not scheduled has no Node to read.
         if after is Kind.NODE and self.case.node is Unread.UNREAD and self.pod.node_name:
             return Read(after, "", self.pod.node_name)
@@ -137,11 +135,6 @@ class Facts:
         """Whether the Eviction specifies a UID that differs from the UID of the Pod with that name."""
         return self.review.precondition_uid not in {None, self.pod.uid}
 
-    @property
-    def is_finished(self) -> bool:
-        """Whether the Pod is in phase Succeeded or Failed, and so will never run again."""
-        return self.pod.phase in _FINISHED_PHASES
-
     # --- The Pod's Node. These conditions are false if reading the Node failed. ---
     @property
     def node_is_interrupted(self) -> bool:
@@ -159,33 +152,28 @@ class Facts:
 
     # --- The Pod's owners. ---
     @property
-    def has_no_replica_set(self) -> bool:
-        """Whether the Pod has no controller, or one that is not a ReplicaSet of the ``apps`` API group."""
-        return self._replica_set_owner is None
+    def replica_set_owner(self) -> Owner | None:
+        """The Pod's controller. None if it has none, or one that is not a ReplicaSet of ``apps``."""
+        return owner.owner_of(self.pod, Kind.REPLICA_SET)
 
     @property
     def replica_set_is_gone(self) -> bool:
         """Whether the ReplicaSet in the Pod's owner reference has been deleted or recreated."""
         read_result = self.case.replica_set
-        return read_result is None or self.replica_set.uid != _require(self._replica_set_owner).uid
+        return read_result is None or self.replica_set.uid != _require(self.replica_set_owner).uid
 
     @property
-    def has_no_deployment(self) -> bool:
-        """Whether the Pod's ReplicaSet is not controlled by a Deployment of the ``apps`` API group."""
-        return self._deployment_owner is None
+    def deployment_owner(self) -> Owner | None:
+        """The controller of the Pod's ReplicaSet. None unless it is a Deployment of ``apps``."""
+        return owner.owner_of(self.replica_set, Kind.DEPLOYMENT)
 
     @property
     def deployment_is_gone(self) -> bool:
         """Whether the Deployment in the ReplicaSet's owner reference has been deleted or recreated."""
         read_result = self.case.deployment
-        return read_result is None or self.deployment.uid != _require(self._deployment_owner).uid
+        return read_result is None or self.deployment.uid != _require(self.deployment_owner).uid
 
     # --- The Deployment. ---
-    @property
-    def is_opted_out(self) -> bool:
-        """Whether the webhook protects only Deployments that opt in, and the Pod's Deployment has not."""
-        return is_opted_out(self.deployment, self.terms.enabled_annotation)
-
     @property
     def tracking(self) -> Tracking:
         """The webhook's request to roll out the Pod's Deployment, with the request's state and time limit.
@@ -300,19 +288,12 @@ class Facts:
         since = self.case.remembered.denied_since
         return since is not None and self.terms.now - since >= span
 
-    @property
-    def _replica_set_owner(self) -> Owner | None:
-        return owner.owner_of(self.pod, Kind.REPLICA_SET)
 
-    @property
-    def _deployment_owner(self) -> Owner | None:
-        return owner.owner_of(self.replica_set, Kind.DEPLOYMENT)
-
-
-def is_opted_out(deployment: Deployment, key: str) -> bool:
+def is_opted_out(deployment: Deployment, terms: DrainContext) -> bool:
     """Return whether the eviction webhook skips the Deployment because the Deployment has not opted in.
 
-    A Deployment opts in by setting the annotation named ``key`` to any value except "false". If ``key``
+    A Deployment opts in by setting the ``enabled_annotation`` to any value except "false". If that setting
     is empty, the webhook protects every Deployment.
     """
+    key = terms.enabled_annotation
     return bool(key) and deployment.annotations.get(key, "false").strip().lower() == "false"

@@ -192,7 +192,7 @@ class _Replicas:
             f" Deployment {self.facts.deployment.key} stays. {_describe_wait(began, IN_FLIGHT)}"
         )
         patch = self._patch(record or self.record)
-        follows = Consequences(message, patch=patch, counts=True, until=began + IN_FLIGHT)
+        follows = Consequences(message=message, patch=patch, counts=True, until=began + IN_FLIGHT)
         return _verdict(self.facts, Reason.KEPT_POD_CHANGING, follows)
 
     def _patch(self, record: KeptPod) -> PatchDeployment | None:
@@ -248,7 +248,7 @@ def _delayed(facts: Facts, since: datetime, patch: PatchDeployment | None) -> Co
     )
     event = build_event(deployment, names.DRAIN_LAST_REPLICA, format_stamp(since), note, terms.now)
     return Consequences(
-        f"{MESSAGE_PREFIX}: {note}",
+        message=f"{MESSAGE_PREFIX}: {note}",
         patch=patch,
         announcements=(event,) if patch else (),
         counts=True,

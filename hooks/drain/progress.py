@@ -118,10 +118,6 @@ class Row:
     follows: Callable[[View], Step]
 
 
-def _do_nothing(_: View) -> Step:
-    return Step()
-
-
 def _wait(view: View) -> Step:
     return Step(resync_after=min(RESYNC, _time_left(view)))
 
@@ -160,10 +156,10 @@ def _complete(view: View) -> Step:
     The Step also removes the annotation with which the eviction webhook requested the rollout.
     """
     # The Pod that remains determines the outcome, which the Deployment's status does not show.
-    took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
+    survivor, deployment = view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
         note = _describe_revert(view, survivor.pod.name)
-        return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
+        return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note)
     if (
         survivor
         and survivor.node
@@ -173,13 +169,13 @@ def _complete(view: View) -> Step:
             f"The replacement Pod {survivor.pod.name} started on Node {survivor.node.name}, which is"
             f" being drained, so the replacement will also be terminated. {scheduling_advice(deployment)}"
         )
-        return _end_with_event(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note, took)
+        return _end_with_event(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note)
     note = (
         "noderotation requested a rollout to replace the Deployment's Pod before its"
         " eviction. The rollout began at "
-        f"{view.tracking.stamp} and completed after {format_span(took)}."
+        f"{view.tracking.stamp} and completed after {format_span(_elapsed(view))}."
     )
-    return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note, took)
+    return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note)
 
 
 def _describe_revert(view: View, pod: str) -> str:
@@ -209,7 +205,7 @@ def _time_out(view: View) -> Step:
         f"The rollout requested at {view.tracking.stamp} did not complete within {format_span(timeout)}, so"
         f" the graceful drain no longer delays the old Pod's eviction. {cause}."
     )
-    return _end_with_event(view, Outcome.TIMEOUT, names.DRAIN_TIMEOUT, note, _elapsed(view))
+    return _end_with_event(view, Outcome.TIMEOUT, names.DRAIN_TIMEOUT, note)
 
 
 def _give_up(view: View) -> Step:
@@ -228,9 +224,10 @@ def _give_up(view: View) -> Step:
     return replace(_cancel_with(Outcome.IMPOSSIBLE)(view), announcements=(event,))
 
 
-def _end_with_event(view: View, outcome: Outcome, reason: str, note: str, took: timedelta) -> Step:
+def _end_with_event(view: View, outcome: Outcome, reason: str, note: str) -> Step:
     event = build_event(view.deployment, reason, view.tracking.stamp, note, view.terms.now)
-    return Step(clear=True, ending=Ending(outcome, event.name, took), announcements=(event,))
+    ending = Ending(outcome, event.name, _elapsed(view))
+    return Step(clear=True, ending=ending, announcements=(event,))
 
 
 def _start_rollout(view: View) -> Step:
@@ -271,7 +268,7 @@ def _elapsed(view: View) -> timedelta:
 
 
 TABLE: Final[tuple[Row, ...]] = (
-    Row(Stage.NOT_TRACKED, lambda v: v.tracking.state is State.NONE, _do_nothing),
+    Row(Stage.NOT_TRACKED, lambda v: v.tracking.state is State.NONE, lambda _: Step()),
     Row(
         Stage.TRACKING_UNREADABLE,
         lambda v: v.tracking.state is State.UNUSABLE,
@@ -280,7 +277,7 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(Stage.DELETING, lambda v: v.deployment.deleting, _cancel_with(Outcome.DELETED)),
     Row(
         Stage.OPTED_OUT,
-        lambda v: is_opted_out(v.deployment, v.terms.enabled_annotation),
+        lambda v: is_opted_out(v.deployment, v.terms),
         _cancel_with(Outcome.OPTED_OUT),
     ),
     Row(

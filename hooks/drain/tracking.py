@@ -22,6 +22,9 @@ MAX_ROLLOUT_TIMEOUT: Final = timedelta(days=1)
 """The maximum for a Deployment's ``rollout-timeout`` annotation. The global setting has the same limit."""
 _MAX_QUOTE_LENGTH: Final = 64
 """How many characters of an annotation value a message quotes. A value can be up to 256 KiB long."""
+_REMOVAL: Final = (
+    "so noderotation removes the annotation. The next eviction attempt can request a new rollout."
+)
 
 
 class State(Enum):
@@ -79,11 +82,31 @@ def validate_annotations(deployment: Deployment, terms: DrainContext) -> tuple[F
 
     These problems are only reported. They never block a drain.
     """
-    return tuple(
-        finding
-        for finding in (_check_timeout(deployment, terms), _check_restarted_at(deployment, terms))
-        if finding is not None
-    )
+    findings = []
+    override, effective = deployment.rollout_timeout, timeout_of(deployment, terms)
+    if override is not None and override != effective:
+        text = override.text if isinstance(override, Malformed) else format_span(override)
+        is_too_long = isinstance(override, timedelta) and override > MAX_ROLLOUT_TIMEOUT
+        problem = "longer than 24h" if is_too_long else "not a positive duration such as 15m"
+        message = (
+            f"The annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {problem}. noderotation"
+            f" uses a timeout of {format_span(effective)} instead."
+        )
+        findings.append(Finding(Code.TIMEOUT_INVALID, message))
+    since = deployment.restarted_at
+    if isinstance(since, Malformed):
+        message = (
+            f"The annotation {names.DRAIN_RESTARTED_AT} ({_quoted(since.text)}) is not a valid "
+            f"time, {_REMOVAL}"
+        )
+        findings.append(Finding(Code.TRACKING_UNREADABLE, message))
+    elif since is not None and since - terms.now > MAX_CLOCK_SKEW:
+        message = (
+            f"The annotation {names.DRAIN_RESTARTED_AT} ({format_stamp(since)}) is too far ahead "
+            f"of the current time ({format_stamp(terms.now)}), {_REMOVAL}"
+        )
+        findings.append(Finding(Code.TRACKING_AHEAD, message))
+    return tuple(findings)
 
 
 def format_stamp(moment: datetime) -> str:
@@ -100,39 +123,5 @@ def format_span(span: timedelta) -> str:
     return f"{sign}{whole}{seconds.total_seconds():g}s"
 
 
-def _check_timeout(deployment: Deployment, terms: DrainContext) -> Finding | None:
-    override = deployment.rollout_timeout
-    if override is None or override == timeout_of(deployment, terms):
-        return None
-    text = override.text if isinstance(override, Malformed) else format_span(override)
-    is_too_long = isinstance(override, timedelta) and override > MAX_ROLLOUT_TIMEOUT
-    problem = "longer than 24h" if is_too_long else "not a positive duration such as 15m"
-    effective = timeout_of(deployment, terms)
-    return Finding(
-        Code.TIMEOUT_INVALID,
-        f"The annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {problem}. noderotation"
-        f" uses a timeout of {format_span(effective)} instead.",
-    )
-
-
 def _quoted(text: str) -> str:
     return repr(text if len(text) <= _MAX_QUOTE_LENGTH else f"{text[:_MAX_QUOTE_LENGTH]}...")
-
-
-def _check_restarted_at(deployment: Deployment, terms: DrainContext) -> Finding | None:
-    since = deployment.restarted_at
-    if isinstance(since, Malformed):
-        return Finding(
-            Code.TRACKING_UNREADABLE,
-            f"The annotation {names.DRAIN_RESTARTED_AT} ({_quoted(since.text)}) is not a valid "
-            "time, so noderotation removes the annotation."
-            " The next eviction attempt can request a new rollout.",
-        )
-    if since is not None and since - terms.now > MAX_CLOCK_SKEW:
-        return Finding(
-            Code.TRACKING_AHEAD,
-            f"The annotation {names.DRAIN_RESTARTED_AT} ({format_stamp(since)}) is too far ahead "
-            f"of the current time ({format_stamp(terms.now)}), so noderotation removes the annotation."
-            " The next eviction attempt can request a new rollout.",
-        )
-    return None

@@ -12,19 +12,10 @@ from typing import Final
 
 from hooks.drain import consequences, last_replica
 from hooks.drain.consequences import Consequences, Verdict
-from hooks.drain.facts import Facts
+from hooks.drain.facts import Facts, is_opted_out
 from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import State, format_stamp
-
-__all__ = [
-    "TABLE",
-    "Row",
-    "Verdict",
-    "allow_after_failure",
-    "decide_eviction",
-    "denial_after_failure",
-]
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +28,7 @@ class Row:
     answer: Answer
     matches: Callable[[Facts], bool]
     # Builds the messages, Deployment patch and Events that accompany the answer.
-    follows: Callable[[Facts], Consequences] = consequences.no_consequences
+    follows: Callable[[Facts], Consequences] = lambda _: Consequences()
 
 
 _POD, _REPLICA_SET, _DEPLOYMENT = Kind.POD, Kind.REPLICA_SET, Kind.DEPLOYMENT
@@ -69,9 +60,9 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(_POD, Reason.POD_GONE, _ALLOW, lambda f: f.case.pod is None),
     Row(_POD, Reason.ANOTHER_POD, _ALLOW, lambda f: f.is_another_pod),
     Row(_POD, Reason.POD_TERMINATING, _ALLOW, lambda f: f.pod.terminating),
-    Row(_POD, Reason.POD_FINISHED, _ALLOW, lambda f: f.is_finished),
+    Row(_POD, Reason.POD_FINISHED, _ALLOW, lambda f: f.pod.phase in {"Succeeded", "Failed"}),
     Row(_POD, Reason.POD_NOT_READY, _ALLOW, lambda f: not f.pod.ready),
-    Row(_POD, Reason.NO_DEPLOYMENT, _ALLOW, lambda f: f.has_no_replica_set),
+    Row(_POD, Reason.NO_DEPLOYMENT, _ALLOW, lambda f: f.replica_set_owner is None),
     Row(
         _REPLICA_SET,
         Reason.OWNER_NOT_READ,
@@ -80,7 +71,7 @@ TABLE: Final[tuple[Row, ...]] = (
         consequences.owner_not_read,
     ),
     Row(_REPLICA_SET, Reason.OWNER_GONE, _ALLOW, lambda f: f.replica_set_is_gone),
-    Row(_REPLICA_SET, Reason.NO_DEPLOYMENT, _ALLOW, lambda f: f.has_no_deployment),
+    Row(_REPLICA_SET, Reason.NO_DEPLOYMENT, _ALLOW, lambda f: f.deployment_owner is None),
     Row(
         _DEPLOYMENT,
         Reason.OWNER_NOT_READ,
@@ -90,7 +81,7 @@ TABLE: Final[tuple[Row, ...]] = (
     ),
     Row(_DEPLOYMENT, Reason.OWNER_GONE, _ALLOW, lambda f: f.deployment_is_gone),
     Row(_DEPLOYMENT, Reason.DEPLOYMENT_DELETING, _ALLOW, lambda f: f.deployment.deleting),
-    Row(_DEPLOYMENT, Reason.OPTED_OUT, _ALLOW, lambda f: f.is_opted_out),
+    Row(_DEPLOYMENT, Reason.OPTED_OUT, _ALLOW, lambda f: is_opted_out(f.deployment, f.terms)),
     Row(_DEPLOYMENT, Reason.NOT_A_SINGLETON, _ALLOW, lambda f: not f.is_singleton),
     Row(
         _DEPLOYMENT,

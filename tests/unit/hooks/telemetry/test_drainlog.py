@@ -13,7 +13,7 @@ from hooks.drain.writes import Code, Finding
 from hooks.telemetry import drainlog as module
 from hooks.telemetry.drainlog import DrainLog
 
-WAITS = Verdict(Answer.DENY, Reason.ROLLOUT_IN_PROGRESS, "wait", deployment="shop/web")
+WAITS = Verdict(Answer.DENY, Reason.ROLLOUT_IN_PROGRESS, message="wait", deployment="shop/web")
 READY = Verdict(Answer.ALLOW, Reason.SUCCESSOR_READY, deployment="shop/web")
 ODD = Finding(Code.TIMEOUT_INVALID, "is no duration")
 
@@ -56,7 +56,7 @@ def test_an_answer_that_is_repeated_is_told_once() -> None:
             "warning",
             ["is no duration"],
         ),
-        (Verdict(Answer.DENY, Reason.POD_NOT_READ, "try again"), "warning", []),
+        (Verdict(Answer.DENY, Reason.POD_NOT_READ, message="try again"), "warning", []),
     ],
 )
 def test_what_somebody_should_look_at_is_a_warning(
