@@ -70,8 +70,7 @@ class DenialMemory:
 
     def delayed_until(self, review: Review) -> datetime | None:
         """Return the timeout that this process stated in its last denial of the Pod's eviction, or None."""
-        with self._lock:
-            return self._delays.get((review.namespace, review.pod))
+        return self._delays.get((review.namespace, review.pod))
 
     def forget_withdrawn(self, case: EvictionCase) -> EvictionCase:
         """Forget the denials of a Pod's eviction if the rollout that should replace the Pod will not start.
@@ -82,15 +81,12 @@ class DenialMemory:
         """
         # The Deployment's `withdrawn-at` annotation records a cancellation. The annotation only counts if
         # its time is between the first denial and now.
-        withdrawn_at = (
-            case.deployment.withdrawn_at if isinstance(case.deployment, Deployment) else None
-        )
-        since = case.remembered.denied_since
-        if (
-            since is None
-            or not isinstance(withdrawn_at, datetime)
-            or not since <= withdrawn_at <= case.terms.now
-        ):
+        if not isinstance(case.deployment, Deployment):
+            return case
+        since, withdrawn_at = case.remembered.denied_since, case.deployment.withdrawn_at
+        if since is None or not isinstance(withdrawn_at, datetime):
+            return case
+        if not since <= withdrawn_at <= case.terms.now:
             return case
         with self._lock:
             # A concurrent request may have requested a new rollout for this Pod in the meantime.
@@ -105,8 +101,7 @@ class DenialMemory:
         Call this just before responding, after any patch to the Deployment has succeeded.
         """
         if verdict.until is not None:
-            with self._lock:
-                self._delays.put((case.review.namespace, case.review.pod), verdict.until)
+            self._delays.put((case.review.namespace, case.review.pod), verdict.until)
         # Skip an eviction that was allowed, or that was denied because of a rollout for another Pod.
         if not verdict.counts:
             return
@@ -115,16 +110,9 @@ class DenialMemory:
         with self._lock:
             previous = self._lookup(key, now)
             is_first = previous.denied_since is None or (is_request and not previous.recorded)
-            self._entries.put(
-                key,
-                MemoryEntry(
-                    DenialHistory(
-                        now if is_first else previous.denied_since,
-                        recorded=previous.recorded or is_request,
-                    ),
-                    now,
-                ),
-            )
+            since = now if is_first else previous.denied_since
+            history = DenialHistory(since, recorded=previous.recorded or is_request)
+            self._entries.put(key, MemoryEntry(history, now))
 
     def _lookup(self, key: Key, now: datetime) -> DenialHistory:
         entry = self._entries.get(key)

@@ -55,37 +55,34 @@ class EvictionReader:
         Return a copy of ``case`` (the eviction being decided) that includes the result of the read. Raise
         OutOfTime if the request's deadline has passed, and MalformedObject if a Pod cannot be parsed.
         """
-        namespaced_name = (wanted.namespace, wanted.name)
+        name = wanted.name
         match wanted.kind:
             case Kind.POD:
-                raw = _try_read(lambda: self.api.get_pod(*namespaced_name))
-                if isinstance(raw, dict):
-                    self.pod = raw
-                    # Parse outside `_try_read`. A Pod that cannot be parsed is a fault of the webhook,
-                    # and reporting a failed read of the Pod would block the drain.
-                    return replace(case, pod=parse_api_object(parse_pod, f"Pod {wanted.name}", raw))
-                return replace(case, pod=raw)
+                case = replace(case, pod=self._read_pod(wanted))
             case Kind.REPLICA_SET:
-                return replace(
-                    case, replica_set=_try_read(lambda: self._read_replica_set(*namespaced_name))
-                )
+                case = replace(case, replica_set=_try_read(self._read_replica_set, wanted))
             case Kind.DEPLOYMENT:
-                return replace(
-                    case, deployment=_try_read(lambda: self._read_deployment(*namespaced_name))
-                )
-            case _:
-                return self._read_optional_into(case, wanted)
+                case = replace(case, deployment=_try_read(self._read_deployment, wanted))
+            case Kind.REPLICAS:
+                case = replace(case, replicas=_try_read(self._list_pods, wanted))
+            case Kind.CLAIM:
+                case = replace(case, claims={**case.claims, name: self._is_single_node(wanted)})
+            case Kind.REPLICA_NODE:
+                nodes = {**case.replica_nodes, name: self._read_node(name)}
+                case = replace(case, replica_nodes=nodes)
+            case Kind.NODE:
+                node = self._read_node(name)
+                case = replace(case, node=node if isinstance(node, Node) else None)
+        return case
 
-    def _read_optional_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
-        name = wanted.name
-        if wanted.kind is Kind.REPLICAS:
-            return replace(case, replicas=_try_read(lambda: self._list_pods(wanted)))
-        if wanted.kind is Kind.CLAIM:
-            return replace(case, claims={**case.claims, name: self._is_single_node(wanted)})
-        node = self._read_node(name)
-        if wanted.kind is Kind.REPLICA_NODE:
-            return replace(case, replica_nodes={**case.replica_nodes, name: node})
-        return replace(case, node=node if isinstance(node, Node) else None)
+    def _read_pod(self, wanted: Read) -> Pod | ReadFailure | None:
+        raw = _try_read(lambda pod: self.api.get_pod(pod.namespace, pod.name), wanted)
+        if not isinstance(raw, dict):
+            return raw
+        self.pod = raw
+        # Parse outside `_try_read`. A Pod that cannot be parsed is a fault of the webhook, and reporting a
+        # failed read of the Pod would block the drain.
+        return parse_api_object(parse_pod, f"Pod {wanted.name}", raw)
 
     def _list_pods(self, wanted: Read) -> tuple[Pod, ...]:
         listed = self.api.list_running_pods(wanted.namespace, wanted.name, MAX_PODS)
@@ -115,21 +112,21 @@ class EvictionReader:
             return node or ReadFailure(str(error))
         return node
 
-    def _read_replica_set(self, namespace: str, name: str) -> ReplicaSet | None:
-        raw = self.api.get_replicaset(namespace, name)
-        return parse_optional(parse_replica_set, f"ReplicaSet {name}", raw)
+    def _read_replica_set(self, wanted: Read) -> ReplicaSet | None:
+        raw = self.api.get_replicaset(wanted.namespace, wanted.name)
+        return parse_optional(parse_replica_set, f"ReplicaSet {wanted.name}", raw)
 
-    def _read_deployment(self, namespace: str, name: str) -> Deployment | None:
-        raw = self.api.get_deployment(namespace, name)
+    def _read_deployment(self, wanted: Read) -> Deployment | None:
+        raw = self.api.get_deployment(wanted.namespace, wanted.name)
         if raw is None:
             return None
         self.deployment = raw
-        return parse_api_object(parse_deployment, f"Deployment {name}", raw)
+        return parse_api_object(parse_deployment, f"Deployment {wanted.name}", raw)
 
 
-def _try_read[Value](read: Callable[[], Value]) -> Value | ReadFailure:
+def _try_read[Value](read: Callable[[Read], Value], wanted: Read) -> Value | ReadFailure:
     try:
-        return read()
+        return read(wanted)
     except OutOfTime:
         raise
     except ClusterError as error:

@@ -5,13 +5,11 @@ as "try again later", just as when a PodDisruptionBudget blocks an eviction.
 """
 
 import json
-from typing import Final
+from http import HTTPStatus
 
 from hooks.drain.consequences import MESSAGE_PREFIX, Verdict
 from hooks.drain.reasons import Answer
 from hooks.protocol.admission_review import AdmissionRequest
-
-TOO_MANY_REQUESTS: Final = 429
 
 
 def render(question: AdmissionRequest, verdict: Verdict) -> bytes:
@@ -32,7 +30,7 @@ def render(question: AdmissionRequest, verdict: Verdict) -> bytes:
         # Leave out details.retryAfterSeconds. With it, client libraries would retry the eviction on their
         # own, without returning to their caller.
         response["status"] = {
-            "code": TOO_MANY_REQUESTS,
+            "code": HTTPStatus.TOO_MANY_REQUESTS,
             "reason": "TooManyRequests",
             "message": verdict.message,
         }
