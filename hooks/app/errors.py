@@ -6,7 +6,6 @@ not valid HTTP never reach the application; :mod:`hooks.server.error_responses` 
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Final
 
 from flask import Response, g, request
@@ -51,20 +50,11 @@ exception does not name one.
 """
 
 
-@dataclass(frozen=True, slots=True)
-class Problem:
-    """An HTTP error response: the status, and the fields of the ``error`` object in its JSON body."""
+def error_response(error: Exception) -> Response:
+    """Log an exception and return its JSON error response.
 
-    status: int
-    code: str
-    field: str
-    message: str
-
-
-def problem_of(error: Exception) -> Problem:
-    """Return the HTTP status, error code and message for an exception.
-
-    An unexpected exception gets a generic message, so that no details are revealed to the caller.
+    An unexpected exception is logged with a traceback. It gets a generic message, so that no details are
+    revealed to the caller.
     """
     status, code, field = next(
         (status, code, field) for kind, status, code, field in ERRORS if isinstance(error, kind)
@@ -79,32 +69,22 @@ def problem_of(error: Exception) -> Problem:
             message = error.description or error.name
         case _:
             message = "An internal error occurred. Search the server's log for the request_id."
-    return Problem(status, code, field, message)
-
-
-def error_response(error: Exception) -> Response:
-    """Log an exception and return its JSON error response. An unexpected one is logged with a traceback."""
-    problem = problem_of(error)
+    # The token follows the path of the eviction webhook, and must not be logged.
+    before, webhook, _ = request.path.partition(names.ADMISSION_EVICTION)
     log = get_logger()
-    log_fields = {"request_id": g.request_id, "path": _loggable_path()}
-    details = {"code": problem.code, "field": problem.field, "message": problem.message}
-    if problem.status == INTERNAL_SERVER_ERROR:
+    log_fields = {"request_id": g.request_id, "path": before + webhook}
+    details = {"code": code, "field": field, "message": message}
+    if status == INTERNAL_SERVER_ERROR:
         log.error("request failed", **log_fields, exc_info=error)
         details["request_id"] = g.request_id
     else:
-        log.warning("request refused", **log_fields, status=problem.status, **details)
-    response = json_response({"error": details}, problem.status)
+        log.warning("request refused", **log_fields, status=status, **details)
+    response = json_response({"error": details}, status)
     if isinstance(error, Unauthorized):
         response.headers["WWW-Authenticate"] = "Bearer"
     if isinstance(error, MethodNotAllowed):
         response.headers["Allow"] = ", ".join(sorted(error.valid_methods or ()))
     return response
-
-
-def _loggable_path() -> str:
-    """Return the request's path, without the token that follows the path of the eviction webhook."""
-    before, webhook, _ = request.path.partition(names.ADMISSION_EVICTION)
-    return before + webhook
 
 
 def json_response(value: Mapping[str, object], status: int = 200) -> Response:

@@ -126,19 +126,12 @@ def create_app(
             response.call_on_close(partial(run_in_background, job))
         return response
 
-    post_routes: list[tuple[str, str, Callable[..., Response]]] = [
-        *((path, path, handle_hook) for path in handlers),
-        *((path + end, path, handle_review) for path in reviews for end in ("", "/<presented>")),
-    ]
-    for rule, path, answer in post_routes:
-        app.add_url_rule(
-            rule,
-            rule,
-            answer,
-            methods=["POST"],
-            defaults={"path": path},
-            provide_automatic_options=False,
-        )
+    post = partial(app.route, methods=["POST"], provide_automatic_options=False)
+    for path in handlers:
+        post(path, endpoint=path, defaults={"path": path})(handle_hook)
+    for path in reviews:
+        for rule in (path, f"{path}/<presented>"):
+            post(rule, endpoint=rule, defaults={"path": path})(handle_review)
     _add_public_routes(app, ready, metrics)
     _instrument_requests(app, metrics, clock)
     app.register_error_handler(Exception, error_response)
@@ -165,35 +158,33 @@ def _call_when_sent(after_hook: Callable[[Runner], None], response: Response) ->
 def _add_public_routes(app: Flask, ready: Callable[[], str | None], metrics: Metrics) -> None:
     """Register the liveness, readiness and metrics endpoints, which need no token."""
 
+    @app.get(names.HEALTHZ, provide_automatic_options=False)
     def healthz() -> Response:
         return json_response({"status": "ok"})
 
+    @app.get(names.READYZ, provide_automatic_options=False)
     def readyz() -> Response:
         reason = ready()
         if reason is not None:
             raise ServiceUnavailable(reason)
         return json_response({"status": "ok"})
 
+    @app.get(names.METRICS, provide_automatic_options=False)
     def show_metrics() -> Response:
         return Response(metrics.exposition(), content_type=CONTENT_TYPE)
-
-    get_routes = ((names.HEALTHZ, healthz), (names.READYZ, readyz), (names.METRICS, show_metrics))
-    for path, view in get_routes:
-        app.add_url_rule(path, path, view, methods=["GET"], provide_automatic_options=False)
 
 
 def _instrument_requests(app: Flask, metrics: Metrics, clock: Callable[[], float]) -> None:
     """Give each request an ID, and record the duration, size and status of hook requests in the metrics."""
 
+    @app.before_request
     def assign_request_id() -> None:
         g.request_id = uuid4().hex
 
+    @app.after_request
     def record_metrics(response: Response) -> Response:
         if "hook" in g:
             metrics.observe_hook_call(
                 g.hook, response.status_code, clock() - g.arrival, g.get("size")
             )
         return response
-
-    app.before_request(assign_request_id)
-    app.after_request(record_metrics)

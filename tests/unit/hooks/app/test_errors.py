@@ -6,7 +6,6 @@ import pytest
 from structlog.testing import capture_logs
 from werkzeug.exceptions import Gone
 
-from hooks.app.errors import problem_of
 from hooks.cluster.errors import Conflict, OutOfTime, Refused, Unavailable
 from hooks.protocol.errors import ShapeError
 from tests.support.servers.application import HEADERS, World, error
@@ -80,9 +79,10 @@ def test_a_refusal_is_logged(world: World) -> None:
     ]
 
 
-def test_any_other_http_error_is_a_bad_request() -> None:
-    problem = problem_of(Gone())
-    assert (problem.status, problem.code) == (400, "BadRequest")
+def test_any_other_http_error_is_a_bad_request(world: World) -> None:
+    world.hook.error = Gone()
+    status, body = world.post()
+    assert (status, body["error"]["code"]) == (400, "BadRequest")
 
 
 def test_every_answer_is_json(world: World) -> None:
