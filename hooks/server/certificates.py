@@ -14,7 +14,7 @@ from typing import Final
 
 from gunicorn.glogging import Logger
 
-from hooks.server.expiry import Expiry
+from hooks.server import expiry
 from hooks.settings import OPTIONS, Settings
 from hooks.tls_socket import IsolatedSocket
 
@@ -34,10 +34,9 @@ POLL_INTERVAL: Final = 60.0
 Clients keep their connections open for days, so new connections alone would reveal a change too late.
 """
 
-_VARIABLES: Final = {option.field: option.variable for option in OPTIONS.values()}
-_CERT_ENV, _KEY_ENV, _CLIENT_CA_ENV = (
-    _VARIABLES[field] for field in ("tls_cert_file", "tls_key_file", "client_ca_file")
-)
+_CERT_ENV: Final = OPTIONS["tls_cert_file"].variable
+_KEY_ENV: Final = OPTIONS["tls_key_file"].variable
+_CLIENT_CA_ENV: Final = OPTIONS["client_ca_file"].variable
 _KEY_MISMATCH_REASONS: Final = frozenset({"KEY_VALUES_MISMATCH", "NO_CERTIFICATE_ASSIGNED"})
 """OpenSSL's error reasons for a private key that does not belong to the certificate.
 
@@ -65,12 +64,10 @@ class CertificateFiles:
 
         Raise CertificateError if a file cannot be opened or read.
         """
-        cert_and_key = (_read_file(_CERT_ENV, self.cert), _read_file(_KEY_ENV, self.key))
-        return (
-            cert_and_key
-            if self.client_ca is None
-            else (*cert_and_key, _read_file(_CLIENT_CA_ENV, self.client_ca))
-        )
+        contents = [_read_file(_CERT_ENV, self.cert), _read_file(_KEY_ENV, self.key)]
+        if self.client_ca is not None:
+            contents.append(_read_file(_CLIENT_CA_ENV, self.client_ca))
+        return tuple(contents)
 
     def load(self) -> ssl.SSLContext:
         """Return a server TLS context built from the files, or raise CertificateError if they are unusable.
@@ -145,12 +142,12 @@ class Certificates:
         self._warned = False
         self._clock = clock
         self._last_poll = 0.0
-        self._expiry = Expiry(clock)
-        self._expiry.track(self._context, files.cert)
+        self._not_after = expiry.not_after(self._context, files.cert)
+        self._next_log_time = 0.0
 
     def not_after(self) -> float | None:
         """Return the expiry time of the serving certificate as a Unix timestamp, or None if unknown."""
-        return self._expiry.not_after
+        return self._not_after
 
     def watch(self, log: Logger) -> None:
         """Periodically reload changed certificate files, and log if the certificate is about to expire.
@@ -162,7 +159,9 @@ class Certificates:
         if not self._last_poll <= now < self._last_poll + POLL_INTERVAL:
             self._last_poll = now
             self.context(log)
-        self._expiry.log_if_expiring(self._files.cert, log)
+        if self._not_after is not None and now >= self._next_log_time:
+            cert = self._files.cert
+            self._next_log_time = expiry.log_if_expiring(cert, self._not_after, now, log)
 
     def context(self, log: Logger) -> ssl.SSLContext:
         """Return the TLS context for a new connection, after reloading the files if they have changed.
@@ -202,7 +201,8 @@ class Certificates:
             return
         self._context = loaded
         self._warned = False
-        self._expiry.track(loaded, self._files.cert)
+        self._not_after = expiry.not_after(loaded, self._files.cert)
+        self._next_log_time = 0.0
         log.info("Reloaded the TLS certificate from %s", self._files.cert)
 
     def _warn_once(self, error: CertificateError, log: Logger) -> None:

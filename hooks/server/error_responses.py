@@ -5,6 +5,7 @@ as the application's errors, whose status codes are defined in :mod:`hooks.app.e
 """
 
 import json
+from http import HTTPStatus
 from typing import Final
 
 from gunicorn.http.errors import (
@@ -28,16 +29,16 @@ class LargeBody(ParseException):
 
 
 ERROR_STATUSES: Final = (
-    (LimitRequestLine, 414, "URI Too Long", "TargetTooLong"),
-    (Busy, 503, "Service Unavailable", "Busy"),
-    (LargeBody, 413, "Content Too Large", "BodyTooLarge"),
-    (LimitRequestHeaders, 431, "Request Header Fields Too Large", "HeadTooLarge"),
-    (ExpectationFailed, 417, "Expectation Failed", "ExpectationFailed"),
-    (UnsupportedTransferCoding, 501, "Not Implemented", "UnknownTransferCoding"),
-    (ParseException, 400, "Bad Request", "BadRequest"),
-    (BaseException, 500, "Internal Server Error", "Internal"),
+    (LimitRequestLine, 414, "TargetTooLong"),
+    (Busy, 503, "Busy"),
+    (LargeBody, 413, "BodyTooLarge"),
+    (LimitRequestHeaders, 431, "HeadTooLarge"),
+    (ExpectationFailed, 417, "ExpectationFailed"),
+    (UnsupportedTransferCoding, 501, "UnknownTransferCoding"),
+    (ParseException, 400, "BadRequest"),
+    (BaseException, 500, "Internal"),
 )
-"""The HTTP status, reason phrase and error code for each type of exception raised outside the application.
+"""The HTTP status and error code for each type of exception raised outside the application.
 
 The first matching row applies.
 """
@@ -48,20 +49,15 @@ def build_error_response(error: BaseException) -> bytes:
 
     The response has the header ``Connection: close``.
     """
-    status, phrase, code = next(
-        (status, phrase, code)
-        for error_type, status, phrase, code in ERROR_STATUSES
-        if isinstance(error, error_type)
+    status, code = next(
+        (status, code) for kind, status, code in ERROR_STATUSES if isinstance(error, kind)
     )
-    is_parse_error = isinstance(error, ParseException)
-    message = (
-        str(error)[:MAX_MESSAGE_LENGTH]
-        if is_parse_error
-        else ("An internal error occurred. See the server log for details.")
-    )
+    message = "An internal error occurred. See the server log for details."
+    if isinstance(error, ParseException):
+        message = str(error)[:MAX_MESSAGE_LENGTH]
     body = json.dumps({"error": {"code": code, "field": "", "message": message}}).encode()
     head = (
-        f"HTTP/1.1 {status} {phrase}\r\n"
+        f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\n"
         "Content-Type: application/json\r\n"
         f"Content-Length: {len(body)}\r\n"
         "Connection: close\r\n"

@@ -6,8 +6,6 @@ server keeps running with the expired certificate, because stopping would not he
 """
 
 import ssl
-import time
-from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime
 from logging import ERROR, WARNING
@@ -25,44 +23,24 @@ _NO_CHECK_TIME: Final = ssl.VerifyFlags(0x200000)
 """OpenSSL's flag X509_V_FLAG_NO_CHECK_TIME, for which Python's ``ssl`` module has no constant."""
 
 
-class Expiry:
-    """A tracker that records when the serving certificate expires and logs warnings about the expiry.
+def log_if_expiring(cert: Path, expires_at: float, now: float, log: Logger) -> float:
+    """Log a warning if the certificate expires soon, or an error if it has expired.
 
-    ``clock`` returns the current time as a Unix timestamp.
+    Return when to call this function again, so that each of the two messages is logged as soon as it
+    applies, and then once a day. All times are Unix timestamps.
     """
-
-    def __init__(self, clock: Callable[[], float] = time.time) -> None:
-        """Create a tracker whose expiry time is unknown until :meth:`track` is called with a certificate."""
-        self.not_after: float | None = None
-        """The certificate's expiry time as a Unix timestamp, or None if it is unknown."""
-        self._clock = clock
-        self._next_log_time = 0.0
-
-    def track(self, context: ssl.SSLContext, cert: Path) -> None:
-        """Record the expiry time of a certificate that was just loaded from ``cert`` into ``context``."""
-        self.not_after = not_after(context, cert)
-        self._next_log_time = 0.0
-
-    def log_if_expiring(self, cert: Path, log: Logger) -> None:
-        """Log a warning if the certificate expires soon, or an error if it has expired.
-
-        Each of the two messages is logged as soon as it applies, and then once a day.
-        """
-        now, expires_at = self._clock(), self.not_after
-        if expires_at is None or now < max(expires_at - WARN_BEFORE_EXPIRY, self._next_log_time):
-            return
-        expired = now >= expires_at
-        self._next_log_time = (
-            now + WARNING_INTERVAL if expired else min(now + WARNING_INTERVAL, expires_at)
-        )
-        log.log(
-            ERROR if expired else WARNING,
-            "The TLS certificate in %s %s at %s. Renew the certificate. With an expired certificate,"
-            " evictions bypass the graceful drain.",
-            cert,
-            "expired" if expired else "expires",
-            f"{datetime.fromtimestamp(expires_at, UTC):%Y-%m-%dT%H:%M:%SZ}",
-        )
+    if now < expires_at - WARN_BEFORE_EXPIRY:
+        return expires_at - WARN_BEFORE_EXPIRY
+    expired = now >= expires_at
+    log.log(
+        ERROR if expired else WARNING,
+        "The TLS certificate in %s %s at %s. Renew the certificate. With an expired certificate,"
+        " evictions bypass the graceful drain.",
+        cert,
+        "expired" if expired else "expires",
+        f"{datetime.fromtimestamp(expires_at, UTC):%Y-%m-%dT%H:%M:%SZ}",
+    )
+    return now + WARNING_INTERVAL if expired else min(now + WARNING_INTERVAL, expires_at)
 
 
 def not_after(context: ssl.SSLContext, cert: Path) -> float | None:

@@ -93,7 +93,8 @@ class IncomingRequest:
         head = bytes(self.data[:end])
         # If the token is rejected or the body is too large, the server neither waits for the body nor
         # buffers it. The client gets an error response without having to send the body.
-        if self._admits(bearer_token(_authorization(head))):
+        authorization = _AUTHORIZATION.search(head)
+        if self._admits(bearer_token(authorization[1].strip()) if authorization else None):
             self._read_body_headers(head.lower())
         return True
 
@@ -112,9 +113,9 @@ class IncomingRequest:
         """
         while (end := self.data.find(_END_OF_LINE, self._position)) >= 0:
             size = _CHUNK_SIZE.fullmatch(self.data[self._position : end].lower())
-            length = 0 if size is None else int(size[1], 16)
             if size is None:
                 return Progress.READY
+            length = int(size[1], 16)
             if self._body_size + length > self._body_limit:
                 return Progress.TOO_LARGE
             if length == 0:
@@ -130,12 +131,6 @@ class IncomingRequest:
         if self.data.find(_END_OF_HEAD, last_size_line_end) >= 0:
             return Progress.READY
         return _partial_or_overlong(len(self.data) - last_size_line_end, MAX_HEADER_BYTES)
-
-
-def _authorization(head: bytes) -> bytes:
-    """Return the value of the first Authorization header, or nothing if there is none."""
-    found = _AUTHORIZATION.search(head)
-    return found[1].strip() if found else b""
 
 
 def _partial_or_overlong(length: int, limit: int) -> Progress:

@@ -13,7 +13,7 @@ from gunicorn.app.base import BaseApplication
 
 from hooks.app.checks import HookToken
 from hooks.app.routes import WsgiApp
-from hooks.server.certificates import Certificates, certificate_files
+from hooks.server.certificates import Certificates
 from hooks.server.handshakes import MAX_HANDSHAKES
 from hooks.server.limits import MAX_WAITING_ON_MAIN_ADDRESS, MAX_WAITING_ON_OTHER_ADDRESSES
 from hooks.server.listening import listen
@@ -45,12 +45,8 @@ def gunicorn_options(
 ) -> dict[str, object]:
     """Return the gunicorn settings that differ from gunicorn's defaults.
 
-    Pass ``serving_certificates`` if the TLS certificate files are already loaded. Otherwise this function
-    loads any TLS files that ``settings`` names, and raises CertificateError if they are unusable.
+    ``serving_certificates`` are the loaded TLS certificate files, or None if the server uses plain HTTP.
     """
-    files = certificate_files(settings)
-    if serving_certificates is None and files is not None:
-        serving_certificates = Certificates(files)
 
     class Worker(WholeRequestWorker):
         body_limit = settings.body_limit
@@ -82,20 +78,14 @@ def gunicorn_options(
 
 
 class _Server(BaseApplication):
-    def __init__(
-        self, settings: Settings, load: Callable[[], WsgiApp], certificates: Certificates | None
-    ) -> None:
-        self._settings = settings
+    def __init__(self, options: dict[str, object], load: Callable[[], WsgiApp]) -> None:
+        self._options = options
         self._load = load
-        self._certificates = certificates
-        local = [":".join(map(str, settings.local_address))] if settings.local_address else []
-        self._bind = [f"fd://{listen(address).detach()}" for address in (*settings.bind, *local)]
         super().__init__()
 
     @override
     def load_config(self) -> None:
-        self.cfg.set("bind", self._bind)
-        for name, value in gunicorn_options(self._settings, self._certificates).items():
+        for name, value in self._options.items():
             self.cfg.set(name, value)
 
     @override
@@ -107,15 +97,15 @@ class _Server(BaseApplication):
         return app
 
 
-def run(
-    settings: Settings, load: Callable[[], WsgiApp], certificates: Certificates | None = None
-) -> None:
+def run(settings: Settings, load: Callable[[], WsgiApp], certificates: Certificates | None) -> None:
     """Run the HTTP server until a signal stops it, then raise SystemExit.
 
     ``load`` builds the WSGI application. It is called in the worker after the fork, so that the worker
-    shares no API server connection with the master process. If ``certificates`` is None, any TLS files
-    named in ``settings`` are loaded here. On SIGTERM, the server first responds to the requests that
-    have already arrived. Raise ListenError if an address cannot be used.
+    shares no API server connection with the master process. If ``certificates`` is None, the server
+    uses plain HTTP. On SIGTERM, the server first responds to the requests that have already
+    arrived. Raise ListenError if an address cannot be used.
     """
     configure_libraries()
-    _Server(settings, load, certificates).run()
+    local = [":".join(map(str, settings.local_address))] if settings.local_address else []
+    bind = [f"fd://{listen(address).detach()}" for address in (*settings.bind, *local)]
+    _Server({"bind": bind, **gunicorn_options(settings, certificates)}, load).run()

@@ -12,8 +12,9 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from errno import EPIPE
 from functools import partial
+from io import Reader
 from threading import BoundedSemaphore
-from typing import Any, Final, Protocol, override
+from typing import Any, Final, override
 
 from gunicorn.http import Request, RequestParser
 from gunicorn.http.errors import ParseException
@@ -155,20 +156,13 @@ class BufferedThreadWorker(ThreadWorker):
             self.log.debug("Failed to send an error response to a client.")
 
 
-class Readable(Protocol):
-    """A stream from which a request body can be read."""
-
-    def read(self, size: int) -> bytes:
-        """Read and return up to ``size`` bytes, or all remaining bytes if ``size`` is negative."""
-
-
 class Body:
     """A wrapper for the request body stream that converts gunicorn's parse errors to ValueError.
 
     The application can then reject a body with malformed framing without importing gunicorn.
     """
 
-    def __init__(self, stream: Readable) -> None:
+    def __init__(self, stream: Reader[bytes]) -> None:
         self._stream = stream
 
     def read(self, size: int = -1) -> bytes:

@@ -117,8 +117,7 @@ class WholeRequestWorker(BufferedThreadWorker):
         """
         conn.sock.settimeout(0)
         deadline = time.monotonic() + READ_TIME
-        is_exempt = isinstance(conn.sock, ssl.SSLSocket) or conn.server == self.local_address
-        admits = _accept_any_token if is_exempt else self._is_valid_token
+        admits = partial(self._may_send_body, conn)
         incoming = self._reading[conn] = IncomingRequest(deadline, self.body_limit, admits)
         self.poller.register(conn.sock, EVENT_READ, partial(self._on_readable, conn))
         if pipelined:
@@ -132,7 +131,7 @@ class WholeRequestWorker(BufferedThreadWorker):
         if data is None:
             return
         if not data:
-            self._abandon_request(conn)
+            self._drop(conn)
             return
         if not incoming.data:
             incoming.due = time.monotonic() + READ_TIME
@@ -172,7 +171,9 @@ class WholeRequestWorker(BufferedThreadWorker):
         except OSError:
             self.log.debug("A client disconnected before the server could respond.")
 
-    def _is_valid_token(self, token: bytes | None) -> bool:
+    def _may_send_body(self, conn: TConn, token: bytes | None) -> bool:
+        if isinstance(conn.sock, ssl.SSLSocket) or conn.server == self.local_address:
+            return True
         try:
             return token is not None and self.token.admits(token)
         except OSError, ValueError:
@@ -207,10 +208,6 @@ class WholeRequestWorker(BufferedThreadWorker):
         self._reading.pop(conn, None)
         self._lingering.begin(conn)
 
-    def _abandon_request(self, conn: TConn) -> None:
-        del self._reading[conn]
-        self._close(conn)
-
     def _close(self, conn: TConn) -> None:
         # The socket is not registered if the client disconnected before the TLS handshake started.
         with suppress(KeyError, ValueError):
@@ -235,7 +232,7 @@ class WholeRequestWorker(BufferedThreadWorker):
                         "Closed a connection because its request did not arrive within %g s.",
                         READ_TIME,
                     )
-                self._abandon_request(conn)
+                self._drop(conn)
         self._lingering.end_overdue()
         if self._handshakes is not None:
             self._handshakes.end_overdue()
@@ -285,7 +282,8 @@ class WholeRequestWorker(BufferedThreadWorker):
 
     def _drop(self, conn: TConn) -> None:
         if conn in self._reading:
-            self._abandon_request(conn)
+            del self._reading[conn]
+            self._close(conn)
         elif conn in self._lingering.due:
             self._lingering.end(conn)
         else:
@@ -314,7 +312,3 @@ class WholeRequestWorker(BufferedThreadWorker):
                 incoming.due = min(incoming.due, time.monotonic() + LINGER)
         if self._handshakes is not None:
             self._handshakes.shorten_deadlines(LINGER)
-
-
-def _accept_any_token(_: bytes | None) -> bool:
-    return True

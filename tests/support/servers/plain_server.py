@@ -53,4 +53,4 @@ def load() -> WsgiApp:
 if __name__ == "__main__":
     stretch()
     configure(SETTINGS.log_level)
-    run(SETTINGS, load)
+    run(SETTINGS, load, None)

@@ -17,6 +17,7 @@ from typing import Any
 from urllib.parse import parse_qs
 
 from hooks.app.routes import WsgiApp
+from hooks.server.certificates import Certificates, certificate_files
 from hooks.server.process import run
 from hooks.settings import Only, read_settings
 from tests.support.servers.times import Gate, stretch
@@ -48,4 +49,7 @@ def load() -> WsgiApp:
 
 if __name__ == "__main__":
     stretch()
-    run(read_settings(os.environ, Only.EVICTION), load)
+    settings = read_settings(os.environ, Only.EVICTION)
+    files = certificate_files(settings)
+    assert files is not None
+    run(settings, load, Certificates(files))

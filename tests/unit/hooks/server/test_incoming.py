@@ -148,7 +148,7 @@ def test_a_thread_reads_what_is_there_and_waits_for_nothing() -> None:
 
 
 class Malformed:
-    def read(self, size: int) -> bytes:
+    def read(self, size: int = -1) -> bytes:
         raise LimitRequestLine(size, 1)
 
 
