@@ -10,7 +10,6 @@ the spec, so changing it changes the generation.
 
 import json
 import re
-from collections.abc import Iterator
 from typing import Final
 
 from hooks import names
@@ -39,19 +38,11 @@ def _nodepool_rule(selector: Selector | None) -> dict[str, object]:
     rule: dict[str, object] = {"apiVersion": "karpenter.sh/v1", "resource": "nodepools"}
     # If the selector is invalid, or Metacontroller would reject it, select all NodePools so that the
     # policy still gets a status.
-    if label_selector := _label_selector(selector):
-        rule["labelSelector"] = label_selector
-    return rule
-
-
-def _label_selector(selector: Selector | None) -> dict[str, object]:
-    """Return the policy's NodePool selector as a Kubernetes labelSelector.
-
-    Return an empty dict if the selector is None, matches everything, or has a key that Metacontroller
-    would reject.
-    """
-    if selector is None or not all(_has_valid_prefix(key) for key in _keys(selector)):
-        return {}
+    if selector is None:
+        return rule
+    keys = [*dict(selector.match_labels), *(each.key for each in selector.match_expressions)]
+    if not all(map(_has_valid_prefix, keys)):
+        return rule
     label_selector: dict[str, object] = {}
     if selector.match_labels:
         label_selector["matchLabels"] = dict(selector.match_labels)
@@ -61,12 +52,9 @@ def _label_selector(selector: Selector | None) -> dict[str, object]:
             | ({"values": list(expression.values)} if expression.values else {})
             for expression in selector.match_expressions
         ]
-    return label_selector
-
-
-def _keys(selector: Selector) -> Iterator[str]:
-    yield from (key for key, _ in selector.match_labels)
-    yield from (expression.key for expression in selector.match_expressions)
+    if label_selector:
+        rule["labelSelector"] = label_selector
+    return rule
 
 
 def _has_valid_prefix(key: str) -> bool:
