@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from hooks import names
-from hooks.cluster.resources import Resource
+from hooks.cluster.resources import NAMESPACES, Resource
 from hooks.cluster.responses import Json
 from hooks.rotation.model.selectors import matches
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
@@ -22,7 +22,6 @@ _KINDS: Final = {"PrometheusRule": "rule", "ServiceMonitor": "serviceMonitor"}
 """For each kind, how the names of its two selectors in a Prometheus begin."""
 _NAME: Final = "noderotation"
 _NETWORKPOLICIES: Final = Resource("/apis/networking.k8s.io/v1", "networkpolicies")
-_NAMESPACES: Final = Resource("/api/v1", "namespaces")
 _METRICS_PORT: Final = 8080
 _ANY_PEER: Final[Json] = {"namespaceSelector": {}}
 _GUIDE: Final = "docs/guides/on-call.md#monitoring"
@@ -165,7 +164,7 @@ def _is_peer(installation: Installation, peer: Json, server: Json) -> bool:
 
 
 def _namespace_labels(installation: Installation, name: str) -> Mapping[str, str]:
-    return _labels(installation.client.get(_NAMESPACES.object_path(name)))
+    return _labels(installation.client.get(NAMESPACES.object_path(name)))
 
 
 def _labels(thing: Json) -> Mapping[str, str]:

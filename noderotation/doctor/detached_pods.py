@@ -3,13 +3,11 @@
 from functools import partial
 
 from hooks import names
-from hooks.cluster.parsing import parse_named
 from hooks.cluster.resources import PODS
 from hooks.protocol.core import parse_pod_leniently
-from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.cleanup.sweep import is_left_detached
 from hooks.rotation.model.name_lists import format_name_list
-from noderotation.doctor.installation import MAX_OBJECTS, Installation
+from noderotation.doctor.installation import MAX_OBJECTS, ROTATION_CONTROLLER, Installation
 from noderotation.doctor.results import Outcome, failed, passed
 
 
@@ -21,11 +19,8 @@ def check_detached_pods(installation: Installation) -> Outcome | None:
     if not pods:
         return None
     fix = "Run `noderotation sweep`, or install noderotation again."
-    if (
-        installation.controllers.get(f"DecoratorController {names.DECORATOR_CONTROLLER}")
-        is not None
-    ):
-        pools = [parse_named(parse_nodepool, "NodePool", each) for each in installation.nodepools]
+    if installation.controllers[ROTATION_CONTROLLER] is not None:
+        pools = list(installation.parsed_pools())
         pods = [pod for pod in pods if is_left_detached(pod, pools)]
         fix = (
             "Make sure that the hook server may patch Pods, and restart it: `kubectl rollout restart"

@@ -24,7 +24,7 @@ from noderotation.doctor.error_events import (
     last_seen,
     read_error_events,
 )
-from noderotation.doctor.installation import Installation
+from noderotation.doctor.installation import ROTATION_CONTROLLER, Installation
 from noderotation.doctor.results import (
     CannotCheck,
     Outcome,
@@ -149,25 +149,6 @@ def _metacontroller_counters(installation: Installation) -> _Counters:
     return _Counters(workload, address.rpartition(":")[2], classify)
 
 
-class _NoCounters(Exception):
-    """Neither program's counters can be read. The message quotes both failures."""
-
-
-def _readable_counters(installation: Installation) -> tuple[_Counters, Counts]:
-    """Return the first counters that can be read, with their current values."""
-    problems = []
-    # The shipped NetworkPolicy can block the API server's proxy to the hook server, but not the proxy to
-    # a Metacontroller in other Pods.
-    others = () if installation.runs_metacontroller else (_metacontroller_counters,)
-    for source in (_hook_server_counters, *others):
-        try:
-            counters = source(installation)
-            return counters, counters.read()
-        except (CannotCheck, ClusterError) as error:
-            problems.append(str(error))
-    raise _NoCounters(" / ".join(problems))
-
-
 def _without_counters(installation: Installation, resync: int, refusal: str) -> Outcome:
     """Return the outcome that the traces of the calls justify. ``refusal`` is the proxy's response."""
     message = "The call counters are not available through the API server's proxy."
@@ -190,15 +171,24 @@ def _without_counters(installation: Installation, resync: int, refusal: str) -> 
 
 
 def _hook_calls(installation: Installation, wait: float) -> Outcome:
-    controller = installation.controllers[f"DecoratorController {names.DECORATOR_CONTROLLER}"]
+    controller = installation.controllers[ROTATION_CONTROLLER]
     if controller is None or not installation.nodepools:
-        missing = "NodePool" if controller else f"DecoratorController {names.DECORATOR_CONTROLLER}"
+        missing = "NodePool" if controller else ROTATION_CONTROLLER
         raise CannotCheck(f"The cluster has no {missing}, so Metacontroller has no call to make.")
     resync = controller["spec"].get("resyncPeriodSeconds") or 0
-    try:
-        counters, before = _readable_counters(installation)
-    except _NoCounters as error:
-        return _without_counters(installation, resync, str(error))
+    problems = []
+    # The shipped NetworkPolicy can block the API server's proxy to the hook server, but not the proxy to
+    # a Metacontroller in other Pods. So the first counters that can be read are used.
+    others = () if installation.runs_metacontroller else (_metacontroller_counters,)
+    for source in (_hook_server_counters, *others):
+        try:
+            counters = source(installation)
+            before = counters.read()
+            break
+        except (CannotCheck, ClusterError) as error:
+            problems.append(str(error))
+    else:
+        return _without_counters(installation, resync, " / ".join(problems))
     deadline = time.monotonic() + wait
     calls: Counts = Counter()
     while (remaining := deadline - time.monotonic()) > 0:

@@ -9,7 +9,6 @@ from typing import Final
 
 from hooks import names
 from hooks.cluster.responses import Json
-from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from noderotation.doctor.installation import Installation
@@ -96,9 +95,9 @@ def is_allowed(installation: Installation, user: str, permission: Permission) ->
 def valid_policies(installation: Installation) -> list[Policy]:
     """Return the RotationPolicies that are valid, or none if they cannot be listed."""
     try:
-        policies = [parse_policy(one) for one in installation.policies]
+        policies = installation.parsed_policies
     except ReadError:
-        # Other checks report that, and the remaining permissions can still be reviewed.
+        # The check of the NodePools reports that, and the other checks can still be made.
         return []
     return [policy for policy in policies if isinstance(policy, Policy)]
 

@@ -68,14 +68,11 @@ def _permissions(installation: Installation) -> Outcome | None:
 def _confinement(installation: Installation) -> Outcome | None:
     if installation.hook_server is None:
         return None
-    bindings = {
-        name: find(installation.client, _BINDINGS.object_path(name)) for name in _ADMISSION_POLICIES
-    }
-    off = [
-        name
-        for name, e in bindings.items()
-        if not e or "Deny" not in e["spec"]["validationActions"]
-    ]
+    off = []
+    for name in _ADMISSION_POLICIES:
+        binding = find(installation.client, _BINDINGS.object_path(name))
+        if not binding or "Deny" not in binding["spec"]["validationActions"]:
+            off.append(name)
     if not off:
         return None
     return warning(
@@ -91,10 +88,7 @@ def _graceful_drain(installation: Installation) -> Outcome | None:
     if installation.hook_server is None:
         return None
     if not installation.has_graceful_drain:
-        return warning(
-            NO_DRAIN.sentence,
-            installation.advice("drain.enabled=true", ALL_MANIFESTS),
-        )
+        return warning(NO_DRAIN.sentence, installation.advice("drain.enabled=true", ALL_MANIFESTS))
     server = installation.eviction_server
     if server is None:
         return None
@@ -118,12 +112,8 @@ def _graceful_drain(installation: Installation) -> Outcome | None:
 def _policies(installation: Installation) -> Iterator[Outcome]:
     for policy in valid_policies(installation):
         if off := protections_off(policy):
+            sentences = " ".join(each.sentence for each in off)
             yield warning(
-                " ".join(
-                    (
-                        f"RotationPolicy {policy.name} turns protections off.",
-                        *(each.sentence for each in off),
-                    )
-                ),
+                f"RotationPolicy {policy.name} turns protections off. {sentences}",
                 "Remove these settings from the policy, unless you need them.",
             )

@@ -14,8 +14,6 @@ from typing import Final
 from hooks import names
 from hooks.cluster.errors import NotServed
 from hooks.cluster.resources import NODEINVENTORIES, event_resource_of
-from hooks.cluster.responses import Json
-from hooks.protocol.heartbeat import latest_heartbeat
 from noderotation.doctor.error_events import ERROR_COUNTS_FOR, last_seen, read_error_events
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed
@@ -43,7 +41,7 @@ def judge_traces(installation: Installation, period: timedelta) -> Outcome:
                 f"Run 'kubectl --namespace {program.namespace} get pods', and read the Pod's log.",
             )
     # A Metacontroller that waits for the Lease is Ready too, so only the heartbeat shows that one leads.
-    beat = _heartbeat(installation)
+    beat = installation.heartbeat
     if beat is not None:
         read_at = installation.client.server_time() or now
         if standstill := standstill_of(Heartbeat(beat, read_at)):
@@ -71,11 +69,6 @@ def judge_traces(installation: Installation, period: timedelta) -> Outcome:
     )
 
 
-def _heartbeat(installation: Installation) -> datetime | None:
-    found = latest_heartbeat({each["metadata"]["name"]: each for each in installation.policies})
-    return found and found.at
-
-
 def _require_current_statuses(installation: Installation, now: datetime) -> None:
     if not installation.policies:
         raise CannotCheck(
@@ -83,25 +76,20 @@ def _require_current_statuses(installation: Installation, now: datetime) -> None
             f"Apply a RotationPolicy, if necessary with spec.suspend. {_RUN_AGAIN} then.",
         )
     for policy in installation.policies:
-        if not _has_current_status(policy, now):
+        status = policy.get("status") or {}
+        is_observed = status.get("observedGeneration") == policy["metadata"].get("generation")
+        opens = status.get("nextWindow")
+        if not is_observed or (opens and now >= datetime.fromisoformat(opens) + _STATUS_DELAY):
             raise CannotCheck(
                 f"The status of the RotationPolicy {policy['metadata']['name']} is missing or outdated.",
                 f"{_RUN_AGAIN} if you have just applied the policy. Otherwise read Metacontroller's log.",
             )
 
 
-def _has_current_status(policy: Json, now: datetime) -> bool:
-    status = policy.get("status") or {}
-    if status.get("observedGeneration") != policy["metadata"].get("generation"):
-        return False
-    next_window = status.get("nextWindow")
-    return next_window is None or now < datetime.fromisoformat(next_window) + _STATUS_DELAY
-
-
 def _nodepool_sync_times(installation: Installation) -> Iterator[datetime]:
     """Yield the times of the writes that the hook server makes only after a call for a NodePool."""
     client = installation.client
-    if beat := _heartbeat(installation):
+    if beat := installation.heartbeat:
         yield beat
     with suppress(NotServed):
         for inventory in client.first(NODEINVENTORIES.collection_path(), _MAX_INVENTORIES):
