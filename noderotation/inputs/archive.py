@@ -1,6 +1,6 @@
 """Parse RotationRecords, NodeInventories and the objects that exist now into an :class:`Archive`."""
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable
 from datetime import datetime
 
 from hooks import names
@@ -31,16 +31,22 @@ def parse_archive(
     for document in documents:
         value, kind = document.value, str(document.value.get("kind"))
         kinds.add(kind)
-        if kind == names.RECORD_KIND:
-            # Dumps of different days overlap, and the name identifies a record.
-            parsed = _parse(parse_rotation_record, value, invalid)
-            records.update((record_name(record), record) for record in parsed)
-        elif kind == names.INVENTORY_KIND:
-            inventories += _parse(parse_node_inventory, value, invalid)
-        else:
+        name = text_at(value, "metadata", "name")
+        if kind not in {names.RECORD_KIND, names.INVENTORY_KIND}:
             others.add(document)
             if kind == "NodePool" and (at := _created_at(value)):
-                created[text_at(value, "metadata", "name")] = at
+                created[name] = at
+            continue
+        try:
+            if kind == names.RECORD_KIND:
+                # Dumps of different days overlap, and the name identifies a record.
+                record = parse_rotation_record(value)
+                records[record_name(record)] = record
+            else:
+                inventories.append(parse_node_inventory(value))
+        except ShapeError as error:
+            pool = text_at(value, "spec", "nodePool")
+            invalid.append(InvalidObject(kind, name, str(error), pool, _created_at(value)))
     snapshot = others.build()
     ordered = sorted(records.values(), key=lambda r: (r.times.ended_at, r.node.node_claim))
     times = [snapshot.newest, *map(last_written, inventories)]
@@ -60,17 +66,6 @@ def parse_archive(
         origin=origin,
         newest=max(filter(None, times), default=None),
     )
-
-
-def _parse[Parsed](
-    parse: Callable[[object], Parsed], value: Json, invalid: list[InvalidObject]
-) -> Iterator[Parsed]:
-    """Yield the parsed object, or else append its problem to ``invalid``."""
-    try:
-        yield parse(value)
-    except ShapeError as error:
-        name, pool = text_at(value, "metadata", "name"), text_at(value, "spec", "nodePool")
-        invalid.append(InvalidObject(value["kind"], name, str(error), pool, _created_at(value)))
 
 
 def _created_at(value: Json) -> datetime | None:

@@ -56,7 +56,7 @@ class DrainObjects:
             self._rules = replace(self._rules, has_settings=True)
             return True
         elif kind == "Namespace":
-            labels = mapping_at(mapping_at(value, "metadata"), "labels")
+            labels = mapping_at(value, "metadata", "labels")
             self._namespaces[name] = {label: str(text) for label, text in labels.items()}
             return True
         return False

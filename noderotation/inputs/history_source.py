@@ -16,7 +16,7 @@ from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import CannotTell
 from noderotation.forecast.history.archive import Archive
 from noderotation.inputs.archive import parse_archive
-from noderotation.inputs.documents import STDIN, Document, files_of, source_of
+from noderotation.inputs.documents import CLUSTER, STDIN, Document, files_of, source_of
 from noderotation.inputs.source import Source
 
 DUMP_COMMAND: Final = (
@@ -41,13 +41,17 @@ def read_archive(
     Raise ClickException if reading fails, or with ``needs_history`` if the cluster offers no history.
     """
     source.start()  # An invalid --at is reported before anything is read.
-    # A Node can outlive its NodeClaim. It is created later, so the Nodes are read first.
-    kinds = {"Node": resources.NODES, **_KINDS} if with_nodes else _KINDS
-    archive = (
-        _from_files(source, notes)
-        if source.files
-        else _from_cluster(source, kinds, notes, needs_history=needs_history)
-    )
+    if source.files:
+        archive = _from_files(source, notes)
+    else:
+        # A Node can outlive its NodeClaim. It is created later, so the Nodes are read first.
+        kinds = {"Node": resources.NODES, **_KINDS} if with_nodes else _KINDS
+        complete: set[str] = set()
+        with source.connect() as cluster:
+            connection = cluster.connection
+            documents = _list_all(connection, kinds, complete, notes, needs_history=needs_history)
+            origin = filter(None, ("cluster", cluster.name, "at", connection.host))
+            archive = parse_archive(documents, " ".join(origin), complete)
     now = source.start()
     # A dump shows nothing about the time after it was taken.
     if (newest := source.time_of_dump(archive.newest, now)) is not None:
@@ -81,22 +85,6 @@ def _from_files(source: Source, notes: list[str]) -> Archive:
     return archive
 
 
-def _from_cluster(
-    source: Source,
-    kinds: Mapping[str, resources.Resource],
-    notes: list[str],
-    *,
-    needs_history: bool,
-) -> Archive:
-    complete: set[str] = set()
-    with source.connect() as cluster:
-        documents = _list_all(
-            cluster.connection, kinds, complete, notes, needs_history=needs_history
-        )
-        origin = filter(None, ("cluster", cluster.name, "at", cluster.connection.host))
-        return parse_archive(documents, " ".join(origin), complete)
-
-
 def _list_all(
     connection: Connection,
     kinds: Mapping[str, resources.Resource],
@@ -110,7 +98,7 @@ def _list_all(
         implied = {"kind": kind, "apiVersion": resource.api_version}
         try:
             for item in connection.items(resource.collection_path()):
-                yield Document("the cluster", {**item, **implied})
+                yield Document(CLUSTER, {**item, **implied})
             complete.add(kind)
         except NotServed as error:
             if needs_history and kind in _HISTORY_KINDS:

@@ -243,13 +243,12 @@ class Listing:
         except Refused as error:
             if kind == names.POLICY_KIND and self._before_install and not self._serves(kind):
                 self._notes.append(_NOT_INSTALLED)
-                self._answered.add(Query(kind))
-                return
-            if kind in self._required or error.status != HTTPStatus.FORBIDDEN:
+            elif kind in self._required or error.status != HTTPStatus.FORBIDDEN:
                 raise
-            self._notes.append(
-                f"You do not have permission to list {plural}, so the forecast ignores them."
-            )
+            else:
+                self._notes.append(
+                    f"You do not have permission to list {plural}, so the forecast ignores them."
+                )
             self._answered.add(Query(kind))
         else:
             self.objects.lists_autoscalers |= kind == AUTOSCALER

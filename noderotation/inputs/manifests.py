@@ -12,7 +12,6 @@ from noderotation.inputs.modelled import configures_drain, type_of
 
 type Key = tuple[str, str, str, str]
 
-_HASH: Final = "karpenter.sh/nodepool-hash"
 NAMESPACED_KINDS: Final = frozenset(
     {"Deployment", "StatefulSet", "DaemonSet", "Job", PDB, "HorizontalPodAutoscaler"}
 )
@@ -57,17 +56,18 @@ def split_for_forecast(documents: Sequence[Document]) -> tuple[list[Document], l
     stored, manifests = split_off_manifests(documents)
     chosen = set(map(id, manifests))
     claims = [each for each in stored if each.value.get("kind") == names.NODECLAIM_KIND]
-    pools = {
-        text_at(mapping_at(c.value, "metadata"), "labels", names.NODEPOOL_LABEL) for c in claims
-    }
+    pools = {text_at(c.value, "metadata", "labels", names.NODEPOOL_LABEL) for c in claims}
     written = [each for each in stored if each.value.get("kind") and not _is_from_server(each)]
     dumped = {
         key_of(each.value)
         for each in stored
         if each.value.get("kind") == names.NODEPOOL_KIND and uid_of(each)
     }
-    if claims and dumped:
-        new = _beside_dump(written, claims)
+    if claims and dumped and all(map(uid_of, claims)):
+        new = written
+    elif claims and dumped:
+        dump_files = {each.source for each in claims}
+        new = [each for each in written if each.source not in dump_files]
     elif claims:
         new = _beside_handwritten_cluster(written, stored)
     else:
@@ -84,13 +84,6 @@ def _is_from_server(document: Document) -> bool:
     """Return whether the object has been dumped, even if its UID was removed afterwards."""
     meta = mapping_at(document.value, "metadata")
     return bool(meta.get("uid") or meta.get("resourceVersion") or meta.get("creationTimestamp"))
-
-
-def _beside_dump(written: Sequence[Document], claims: Sequence[Document]) -> list[Document]:
-    if all(map(uid_of, claims)):
-        return list(written)
-    dump_files = {each.source for each in claims}
-    return [each for each in written if each.source not in dump_files]
 
 
 def _beside_handwritten_cluster(
@@ -131,7 +124,8 @@ def _is_edited_copy(first: Json, later: Json) -> bool:
     old, new = (mapping_at(each, "metadata").get("generation") for each in (first, later))
     # Karpenter would also have renewed its hash, which a server-side dry run does not do.
     hashes = [
-        text_at(mapping_at(each, "metadata"), "annotations", _HASH) for each in (first, later)
+        text_at(each, "metadata", "annotations", names.NODEPOOL_HASH_ANNOTATION)
+        for each in (first, later)
     ]
     is_unprocessed = old == new or (all(hashes) and hashes[0] == hashes[1])
     is_configuration = first.get("kind") not in _RUNNING_KINDS

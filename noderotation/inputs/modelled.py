@@ -5,10 +5,11 @@ from typing import Final
 
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
+from hooks.protocol.ownership import member_at
 from hooks.rotation.disruption.budgets import drift_budgets_of
 from hooks.rotation.model.disruption import without_default_reasons
 from noderotation.inputs.documents import Json, mapping_at, text_at
-from noderotation.inputs.merging import PDB, Path, differences, value_at
+from noderotation.inputs.merging import PDB, Path, differences
 
 _MARKS: Final = ("metadata.labels", "metadata.annotations")
 _AUTOSCALER: Final = "HorizontalPodAutoscaler"
@@ -107,7 +108,7 @@ def _unmodelled_items(old: Json, new: Json, path: Path) -> Iterator[str]:
 
 
 def _items_at(pool: Json, path: Path) -> list[Json]:
-    items = value_at(pool, path)
+    items = member_at(pool, *path)
     if not isinstance(items, list):
         return []
     plain = without_default_reasons(items) if path[-1] == "budgets" else items

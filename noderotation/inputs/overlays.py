@@ -10,10 +10,11 @@ from typing import Final
 
 from hooks import names
 from hooks.protocol.manifests.suggestions import format_value
+from hooks.protocol.ownership import member_at
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.forecast.wording import counted
 from noderotation.inputs import reactions
-from noderotation.inputs.documents import Document, Json, mapping_at, text_at
+from noderotation.inputs.documents import Document, Json, text_at
 from noderotation.inputs.helm_values import sets_up_features
 from noderotation.inputs.manifests import (
     NAMESPACED_KINDS,
@@ -30,7 +31,6 @@ from noderotation.inputs.merging import (
     is_whole,
     last_applied,
     merge,
-    value_at,
     with_last_manifest,
 )
 from noderotation.inputs.modelled import advice_for, is_modelled_kind, unmodelled_fields
@@ -89,7 +89,7 @@ class Overlays:
         if key[1] == names.NODECLAIM_KIND:
             self._note_drift(result.value)
         elif key[1] == names.NODEPOOL_KIND:
-            self._node_classes.add(str(value_at(stored.value, _NODE_CLASS_NAME)))
+            self._node_classes.add(str(member_at(stored.value, *_NODE_CLASS_NAME)))
         elif key[1].endswith("NodeClass"):
             self._node_classes.add(key[3])
         elif key[1] == names.POLICY_KIND:
@@ -132,7 +132,7 @@ class Overlays:
         return changed + self.new_objects()
 
     def _note_drift(self, claim: Json) -> None:
-        pool = text_at(mapping_at(claim, "metadata"), "labels", names.NODEPOOL_LABEL)
+        pool = text_at(claim, "metadata", "labels", names.NODEPOOL_LABEL)
         key = "karpenter.sh", names.NODEPOOL_KIND, "default", pool
         if key not in self._applied:
             return
@@ -148,9 +148,7 @@ class Overlays:
             self._drifted[pool].add(name)
 
     def _note_omitted_policy(self, key: Key, policy: Json) -> None:
-        is_helms = (
-            value_at(policy, ("metadata", "labels", "app.kubernetes.io/managed-by")) == "Helm"
-        )
+        is_helms = text_at(policy, "metadata", "labels", "app.kubernetes.io/managed-by") == "Helm"
         if is_helms and self.chart_values and key not in self._manifests:
             self._doubts[key] = (
                 f"The Helm values lack {_title(key)}, which Helm may therefore delete. The forecast does"
@@ -192,7 +190,7 @@ class Overlays:
         } | self._doubts
         known = self._node_classes | {key[3] for key in accompanying}
         for key, new in ({key: new for key, (_, new) in self._applied.items()} | added).items():
-            name = str(value_at(new.value, _NODE_CLASS_NAME))
+            name = str(member_at(new.value, *_NODE_CLASS_NAME))
             if key[1] == names.NODEPOOL_KIND and name not in known and not doubts.get(key):
                 doubts[key] = (
                     f"{_title(key)} gets the node class {format_value(name)}, which no NodePool uses yet."
@@ -207,7 +205,7 @@ class Overlays:
         """
         used = set()
         for key, manifests in self._manifests.items():
-            name = str(value_at(manifests[-1].value, _NODE_CLASS_NAME))
+            name = str(member_at(manifests[-1].value, *_NODE_CLASS_NAME))
             # Beside a new NodePool, the node class of existing nodes is an edit of its own.
             if key in self._applied or name not in self._node_classes:
                 used.add(name)
@@ -256,16 +254,16 @@ class Overlays:
 def _with_same_template(stored: Json, manifest: Json, merged: Json) -> Json:
     """Return a workload with its stored Pod template, which has defaults, if the manifest has the same."""
     path = "spec", "template"
-    template = value_at(manifest, path)
+    template = member_at(manifest, *path)
     if (
         is_modelled_kind(stored)
         or template is None
-        or template != value_at(last_applied(stored), path)
+        or template != member_at(last_applied(stored), *path)
     ):
         return merged
-    if not _is_part_of(template, value_at(stored, path)):
+    if not _is_part_of(template, member_at(stored, *path)):
         return merged
-    return merged | {"spec": merged["spec"] | {"template": value_at(stored, path)}}
+    return merged | {"spec": merged["spec"] | {"template": member_at(stored, *path)}}
 
 
 def _is_part_of(part: object, whole: object) -> bool:
@@ -307,8 +305,6 @@ def _describe_field(path: Path, value: object) -> str:
     field = ".".join(path)
     if value is None:
         return f"{field} is removed"
-    return (
-        f"{field} is replaced"
-        if isinstance(value, list)
-        else f"{field} becomes {format_value(value)}"
-    )
+    if isinstance(value, list):
+        return f"{field} is replaced"
+    return f"{field} becomes {format_value(value)}"

@@ -33,14 +33,7 @@ from noderotation.inputs.drain_objects import DrainObjects
 from noderotation.inputs.heartbeat import heartbeat_of
 from noderotation.inputs.reactions import first_pdb_status
 
-
-def _with_status(budget: Budget, manifest: Json, pods: PodIndex) -> Budget:
-    """Return a PodDisruptionBudget that has no status yet, with the status that its Pods give it."""
-    own = pods.active(budget.namespace, budget.selector)
-    status = first_pdb_status(mapping_at(manifest, "spec"), own)
-    status["observedGeneration"] = mapping_at(manifest, "metadata").get("generation") or 1
-    return parse_pdb(manifest | {"status": status})
-
+type _ByKind = Mapping[str, dict[tuple[str, str], Any]]
 
 AUTOSCALER: Final = "HorizontalPodAutoscaler"
 _CONTROLLER_TYPES: Final = (
@@ -107,8 +100,14 @@ class SnapshotBuilder:
 
     @property
     def graceful_drain(self) -> bool:
-        """Whether the objects show that the graceful drain is installed."""
-        return _has_graceful_drain(self._by_kind)
+        """Whether the input has any object of the graceful drain, because a dump may lack the others."""
+        by_kind, server = self._by_kind, names.EVICTION_SERVER
+        kinds = ("DecoratorController", "ValidatingWebhookConfiguration")
+        return (
+            any(("", names.DRAIN_CONTROLLER) in by_kind[kind] for kind in kinds)
+            or any(name == server and d.wanted for (_, name), d in by_kind["Deployment"].items())
+            or any(pod.controller_name.startswith(f"{server}-") for pod in by_kind["Pod"].values())
+        )
 
     def volume_name(self, namespace: str, claim: str) -> str:
         """Return the name of the PersistentVolume of a PersistentVolumeClaim, or "" if it is unknown."""
@@ -155,7 +154,7 @@ class SnapshotBuilder:
         inputs = inputs_of((*self._policies.values(), *self._others))
         pools = tuple(_with_registration(pool, inputs.claims) for pool in inputs.pools)
         inputs = replace(inputs, pools=pools)
-        fleet = _build_fleet(inputs, by_kind, self.drain)
+        fleet = _build_fleet(inputs, by_kind, self)
         if by_kind[AUTOSCALER] or self.lists_autoscalers:
             fleet = replace(fleet, scalers=tuple(by_kind[AUTOSCALER].values()))
         notes = (*map(Note, (*self._notes, *_missing_input_notes(inputs, by_kind))), *inputs.notes)
@@ -176,21 +175,6 @@ class SnapshotBuilder:
                 is_uninstalled=self.is_uninstalled,
             ),
         )
-
-
-def _has_graceful_drain(by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> bool:
-    """Return whether the input has any object of the graceful drain, because a dump may lack the others."""
-    kinds = ("DecoratorController", "ValidatingWebhookConfiguration")
-    return (
-        any(("", names.DRAIN_CONTROLLER) in by_kind[kind] for kind in kinds)
-        or any(
-            n == names.EVICTION_SERVER and d.wanted for (_, n), d in by_kind["Deployment"].items()
-        )
-        or any(
-            pod.controller_name.startswith(f"{names.EVICTION_SERVER}-")
-            for pod in by_kind["Pod"].values()
-        )
-    )
 
 
 def _run_limit(value: Json) -> datetime | None:
@@ -223,9 +207,7 @@ def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
     return replace(pool, not_registering=None, failed_setup="", registered_since=since)
 
 
-def _build_fleet(
-    inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]], drain: DrainObjects
-) -> Fleet:
+def _build_fleet(inputs: Inputs, by_kind: _ByKind, objects: SnapshotBuilder) -> Fleet:
     pods: list[Pod] = list(by_kind["Pod"].values())
     pods_by_node = defaultdict(list)
     for pod in pods:
@@ -265,10 +247,10 @@ def _build_fleet(
         disruption_budgets=tuple(budgets),
         daemons=tuple(by_kind["DaemonSet"].values()),
         volumes=dict(_resolve_volumes(pods, by_kind)),
-        graceful_drain=_has_graceful_drain(by_kind),
-        drain_rules=drain.rules(),
-        deployments=dict(drain.deployments),
-        single_node_claims=dict(drain.single_node_claims),
+        graceful_drain=objects.graceful_drain,
+        drain_rules=objects.drain.rules(),
+        deployments=dict(objects.drain.deployments),
+        single_node_claims=dict(objects.drain.single_node_claims),
         suspended=inputs.suspended,
         run_limits={
             (namespace, kind, name): limit
@@ -279,18 +261,24 @@ def _build_fleet(
     )
 
 
+def _with_status(budget: Budget, manifest: Json, pods: PodIndex) -> Budget:
+    """Return a PodDisruptionBudget that has no status yet, with the status that its Pods give it."""
+    own = pods.active(budget.namespace, budget.selector)
+    status = first_pdb_status(mapping_at(manifest, "spec"), own)
+    status["observedGeneration"] = mapping_at(manifest, "metadata").get("generation") or 1
+    return parse_pdb(manifest | {"status": status})
+
+
 def _resolve_volumes(
-    pods: Iterable[Pod], by_kind: Mapping[str, dict[tuple[str, str], Any]]
+    pods: Iterable[Pod], by_kind: _ByKind
 ) -> Iterator[tuple[tuple[str, Volume], Volume]]:
     for pod in pods:
         for volume in pod.volumes:
             name = by_kind["PersistentVolumeClaim"].get((pod.namespace, volume.claim), "")
             document = by_kind["PersistentVolume"].get(("", name))
             if document is not None:
-                yield (
-                    (pod.namespace, volume),
-                    parse_document(partial(parse_volume, volume), document),
-                )
+                resolved = parse_document(partial(parse_volume, volume), document)
+                yield (pod.namespace, volume), resolved
 
 
 def _are_handwritten(claims: tuple[Claim, ...]) -> bool:
@@ -301,9 +289,7 @@ def _are_handwritten(claims: tuple[Claim, ...]) -> bool:
     return not any(claim.conditions for claim in claims)
 
 
-def _missing_input_notes(
-    inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]
-) -> Iterator[str]:
+def _missing_input_notes(inputs: Inputs, by_kind: _ByKind) -> Iterator[str]:
     if not inputs.claims:
         yield "No NodeClaims were found, so there is nothing to plan."
         return
@@ -325,15 +311,11 @@ def _missing_input_notes(
 
 def _past_timestamps(value: Json) -> Iterator[str]:
     """Yield the timestamps in a Kubernetes object that record past events, such as the object's creation."""
-    meta, conditions = (
-        mapping_at(value, "metadata"),
-        mapping_at(value, "status").get("conditions"),
-    )
-    values = [
-        meta.get("creationTimestamp"),
-        mapping_at(value, "status").get(heartbeat.FIELD),
-        *map(mapping_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS),
-    ]
+    meta = mapping_at(value, "metadata")
+    status = mapping_at(value, "status")
+    values = [meta.get("creationTimestamp"), status.get(heartbeat.FIELD)]
+    values += map(mapping_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS)
+    conditions = status.get("conditions")
     for condition in conditions if isinstance(conditions, list) else ():
         if isinstance(condition, dict):
             values += [condition.get("lastTransitionTime"), condition.get("lastHeartbeatTime")]
