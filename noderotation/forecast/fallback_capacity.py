@@ -75,17 +75,26 @@ def _ruled_out_by_capacity_type(
     """Return the preferred ``selected`` NodePools that lack a capacity type of the nodes in ``pool``."""
     in_use = {claim.capacity_type for claim in claims if claim.capacity_type}
     if not in_use:
-        in_use = {"on-demand" if _allows(pool, "on-demand") else "spot"}
+        in_use = {"on-demand" if allows_capacity_type(pool, "on-demand") else "spot"}
     choice = [each for each in selected if not each.static and not is_retired(each)]
     # A rotation drops a required value that none of the NodePools allows.
-    enforced = [kind for kind in in_use if any(_allows(each, kind) for each in choice)]
+    enforced = [kind for kind in in_use if any(allows_capacity_type(each, kind) for each in choice)]
     preferred = [each for each in choice if is_preferred(each, pool)]
-    return [each.name for each in preferred if not all(_allows(each, kind) for kind in enforced)]
+    return [
+        each.name
+        for each in preferred
+        if not all(allows_capacity_type(each, kind) for kind in enforced)
+    ]
 
 
-def _allows(pool: Pool, capacity_type: str) -> bool:
-    rules = (each for each in pool.requirements if each.key == names.CAPACITY_TYPE_LABEL)
-    return all(labels_satisfy(rule, {names.CAPACITY_TYPE_LABEL: capacity_type}) for rule in rules)
+def allows_label(pool: Pool, key: str, value: str) -> bool:
+    """Return whether the NodePool's requirements allow a node with this well-known label."""
+    return all(labels_satisfy(rule, {key: value}) for rule in pool.requirements if rule.key == key)
+
+
+def allows_capacity_type(pool: Pool, capacity_type: str) -> bool:
+    """Return whether the NodePool's requirements allow a node of this capacity type, such as "spot"."""
+    return allows_label(pool, names.CAPACITY_TYPE_LABEL, capacity_type)
 
 
 def _mixes_spot_and_on_demand(pool: Pool, claims: Sequence[Claim]) -> bool:
@@ -93,7 +102,7 @@ def _mixes_spot_and_on_demand(pool: Pool, claims: Sequence[Claim]) -> bool:
     if not rules:
         # The default depends on the cloud provider.
         return any(claim.capacity_type == "spot" for claim in claims)
-    return _allows(pool, "spot") and _allows(pool, "on-demand")
+    return allows_capacity_type(pool, "spot") and allows_capacity_type(pool, "on-demand")
 
 
 def is_preferred(other: Pool, pool: Pool) -> bool:

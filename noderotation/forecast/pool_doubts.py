@@ -33,6 +33,7 @@ from hooks.rotation.successor.requirements import (
     labels_satisfy,
 )
 from hooks.rotation.successor.taints import first_untolerated_taint
+from noderotation.forecast.fallback_capacity import allows_label
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.provisioning import (
     as_pending,
@@ -125,11 +126,6 @@ def _architecture_doubts(fleet: Fleet, old: Pool, new: Pool) -> Iterator[str]:
                     f"NodePool {new.name} can now get {architecture} nodes. The forecast does not know"
                     " whether your container images run on them."
                 )
-
-
-def allows_label(pool: Pool, key: str, value: str) -> bool:
-    """Return whether the NodePool's requirements allow a node with this well-known label."""
-    return all(labels_satisfy(rule, {key: value}) for rule in pool.requirements if rule.key == key)
 
 
 def _template_doubts(fleet: Fleet, old: Pool, new: Pool, claims: Sequence[Claim]) -> Iterator[str]:

@@ -12,7 +12,7 @@ from hooks.rotation.context import View
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.governance import GovernanceKind
+from hooks.rotation.policy.governance import NOT_GOVERNED
 from noderotation.forecast.history.archive import Archive
 from noderotation.forecast.history.node_ages import RUNNING, NodeAge, Verdict
 from noderotation.forecast.history.period import format_age
@@ -21,10 +21,6 @@ from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.nodes import existing_nodes_of
 
 _WHICH_ATTEMPT: Final = re.compile(r"^Attempt \d+ to rotate NodeClaim \S+ failed\. ")
-_WITHOUT_VALID_POLICY: Final = {
-    GovernanceKind.CONFLICT: BlockedBy(Reason.POLICY_CONFLICT),
-    GovernanceKind.INVALID: BlockedBy(Reason.POLICY_INVALID),
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,7 +176,7 @@ def _pool_blocker(fleet: Fleet, obs: Observation) -> BlockedBy | None:
     """Return what stops all rotations of the NodePool, unless that is only a normal wait."""
     view = View(obs, fleet)
     if view.governed is None:
-        return _WITHOUT_VALID_POLICY.get(view.governance.kind)
+        return BlockedBy(NOT_GOVERNED[view.governance.kind]) if view.governance.names else None
     blocker = view.governed.pool_blocker
     if blocker is None or blocker.reason not in causes.EXPLANATIONS:
         return None

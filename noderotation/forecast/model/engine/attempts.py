@@ -87,19 +87,16 @@ class AttemptPredictor:
         # A stop is final, even if its cause is over.
         if (reason := rotation.stop_reason) is not None:
             return reason == Reason.MOVE_RETURNED or reason in NOT_FAILURES
-        if rotation.is_moving and self._ends_without_failure(rotation):
+        # A move is about to be stopped by a freeze or by a change of the strategy.
+        is_frozen = rotation.claim.is_moving and self._obs.pool.is_frozen(self._forecast_start)
+        if rotation.is_moving and (is_frozen or not self._policy.move_first):
             return True
-        obs = replace(self._obs, lane_number=rotation.lane.number)
-        situation = Situation(obs, self._policy)
         if rotation.claim.deleting:
             return False
+        obs = replace(self._obs, lane_number=rotation.lane.number)
+        situation = Situation(obs, self._policy)
         # The end of a hold cannot be predicted.
         return obs.pool.hold is not None or cancellation(situation, rotation.claim) is not None
-
-    def _ends_without_failure(self, rotation: ActiveRotation) -> bool:
-        """Return whether a move is about to be stopped by a freeze or by a change of the strategy."""
-        is_frozen = rotation.claim.is_moving and self._obs.pool.is_frozen(self._forecast_start)
-        return is_frozen or not self._policy.move_first
 
     def _continue(
         self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None

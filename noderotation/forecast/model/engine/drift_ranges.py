@@ -19,7 +19,7 @@ class StartRanges:
     def __init__(self) -> None:
         self.earliest: dict[SimulatedNode, datetime] = {}
         """For each such node, the first handover at which nothing else kept Karpenter from starting."""
-        self._closed_until: dict[tuple[str, str], datetime] = {}
+        self._closed_until: dict[str, datetime] = {}
         """Until when each PDB stays closed if all such nodes so far have joined the drains that wait."""
 
     def take(
@@ -33,12 +33,8 @@ class StartRanges:
         if earliest is None:
             return None
         # The node is late if the nodes before it hit a handover, and it misses all of them itself.
-        latest = max([now, *(self._closed_until.get(_key(pdb), now) for pdb in pdbs)])
+        latest = max([now, *(self._closed_until.get(pdb.key, now) for pdb in pdbs)])
         for pdb in pdbs:
-            closed = max(self._closed_until.get(_key(pdb), latest), latest)
-            self._closed_until[_key(pdb)] = add_clamped(closed, pod_start / pdb.allowed)
+            closed = max(self._closed_until.get(pdb.key, latest), latest)
+            self._closed_until[pdb.key] = add_clamped(closed, pod_start / pdb.allowed)
         return TimeRange(earliest, latest)
-
-
-def _key(pdb: Budget) -> tuple[str, str]:
-    return pdb.namespace, pdb.name

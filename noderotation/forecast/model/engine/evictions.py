@@ -64,8 +64,8 @@ class Evictions:
         self._fleet = fleet
         self._now = now
         self._job_time = job_time
-        self._pdbs: dict[tuple[str, str], Budget] = {}
-        self._gaps = defaultdict[tuple[str, str], list[tuple[datetime, datetime]]](list)
+        self._pdbs: dict[str, Budget] = {}
+        self._gaps = defaultdict[str, list[tuple[datetime, datetime]]](list)
         """For each PDB, when each evicted Pod is Ready again and when it left, in order."""
 
     def tenants_of(self, claim: Claim, safety: Safety) -> Iterator[Tenant]:
@@ -86,11 +86,8 @@ class Evictions:
                 blocker = f"{pod.key} ({blocker})"
                 until = _protection_end(pod, now)
                 moves_from = until
-            refusals = (
-                describe_blocking_pods((replace(pod, do_not_disrupt=None),), pdbs, now)
-                if pdbs
-                else ()
-            )
+            unprotected = replace(pod, do_not_disrupt=None) if pod.do_not_disrupt else pod
+            refusals = describe_blocking_pods((unprotected,), pdbs, now) if pdbs else ()
             if refusals:
                 is_drained = bool(blocker) or not self._opens_in_drain(pdbs, pod, safety)
                 blocker = refusals[0]
@@ -110,7 +107,7 @@ class Evictions:
 
     def _settled(self, pdb: Budget) -> Budget:
         """Return the PDB as it will be when the Pods that are moving now have become Ready."""
-        key = pdb.namespace, pdb.name
+        key = pdb.key
         if key not in self._pdbs:
             is_exhausted = pdb.allowed <= 0 and not pdb.never_allows
             recovers = is_exhausted and (pdb.stale or self._has_moving_pod(pdb))
@@ -134,7 +131,7 @@ class Evictions:
 
     def opens_at(self, pdb: Budget, earliest: datetime) -> datetime:
         """Return the first time from ``earliest`` on at which the drains so far leave the PDB an eviction."""
-        gaps = self._gaps[pdb.namespace, pdb.name]
+        gaps = self._gaps[pdb.key]
         gaps = gaps[bisect_right(gaps, (earliest, NEVER)) :]
         departures = sorted(left for _, left in gaps)
         times = enumerate((earliest, *(back for back, _ in gaps)))
@@ -142,7 +139,7 @@ class Evictions:
 
     def next_handover(self, pdb: Budget, after: datetime) -> datetime:
         """Return when the PDB next opens only for a drain that already waits for it, or NEVER."""
-        gaps = self._gaps[pdb.namespace, pdb.name]
+        gaps = self._gaps[pdb.key]
         gaps = gaps[bisect_right(gaps, (after, NEVER)) :]
         departures = {left for _, left in gaps}
         return next((back for back, _ in gaps if back in departures), NEVER)
@@ -174,7 +171,7 @@ class Evictions:
             departures.append(left := max(min(self._evictable_at(each, start), forced), self._now))
             if each.pdb is not None and left < NEVER:
                 back = add_clamped(max(left, capacity_at), min(POD_START, usual))
-                insort(self._gaps[each.pdb.namespace, each.pdb.name], (back, left))
+                insort(self._gaps[each.pdb.key], (back, left))
         return departures
 
     def _evictable_at(self, tenant: Tenant, start: datetime) -> datetime:

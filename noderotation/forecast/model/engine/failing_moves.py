@@ -10,7 +10,7 @@ from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import MoveState, Return, Returns
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.verdicts import Verdict
@@ -18,13 +18,12 @@ from hooks.rotation.move.progress import Progress, read_progress
 from noderotation.forecast.model.engine.fleet import Fleet
 
 
-def _progress_of(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> list[Progress]:
+def progress_of_move(fleet: Fleet, safety: Safety, claim: Claim, now: datetime) -> list[Progress]:
+    """Return how far the node's move has come with each workload, or nothing if that is not known."""
     if not isinstance(claim.move, MoveState):
         return []
     try:
-        return read_progress(
-            fleet, claim.move, claim.node_name, policy.safety.recovery_timeout, now
-        )
+        return read_progress(fleet, claim.move, claim.node_name, safety.recovery_timeout, now)
     except ReadError:
         # The hook server cannot continue such a move either, and reports that itself.
         return []
@@ -41,7 +40,7 @@ def expected_return(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -
     if move.ended:
         return None
     returns = []
-    for progress in _progress_of(fleet, policy, claim, now):
+    for progress in progress_of_move(fleet, policy.safety, claim, now):
         failing = [each for each in progress.returnable if each.is_failing and not each.pod.ready]
         if not failing or not progress.outstanding:
             continue
@@ -56,7 +55,7 @@ def expected_return(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -
 
 def patience_ends(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> datetime | None:
     """Return when the first Pod that the node's move awaits goes back unless it is Ready, or None."""
-    workloads = _progress_of(fleet, policy, claim, now)
+    workloads = progress_of_move(fleet, policy.safety, claim, now)
     awaited = (each for each in workloads if each.outstanding and each.returnable)
     return min((_late_at(each, each.returnable, policy, now) for each in awaited), default=None)
 
@@ -108,7 +107,7 @@ def with_expected_returns(fleet: Fleet, policy: Policy, obs: Observation) -> Obs
 
 def workloads_down(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> list[str]:
     """Return the titles of the workloads that the node's move in progress has left without a Ready Pod."""
-    workloads = _progress_of(fleet, policy, claim, now)
+    workloads = progress_of_move(fleet, policy.safety, claim, now)
     # In an input without Pods, every workload would look down.
     known = (each for each in workloads if each.replacements or each.on_old_node)
     return [each.record.workload.title for each in known if not each.ready]
@@ -117,7 +116,7 @@ def workloads_down(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) ->
 def awaited_pods(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> set[str]:
     """Return the new Pods that must be Ready before a move takes their workloads' other Pods off the node."""
     keys: set[str] = set()
-    for progress in _progress_of(fleet, policy, claim, now):
+    for progress in progress_of_move(fleet, policy.safety, claim, now):
         if progress.is_given_up or not progress.ready or not progress.missing:
             continue
         keys.update(each.pod.key for each in progress.returnable if not each.pod.ready)

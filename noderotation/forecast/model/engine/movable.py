@@ -1,6 +1,6 @@
 """Read from a snapshot which Pods the MoveFirst strategy moves off a node, and how fast they start."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from statistics import median_low
@@ -15,12 +15,13 @@ from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import LIST_LIMIT, ReadError
+from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.move.movable import hung_pods, pods_that_close
 from hooks.rotation.move.pace import has_scout_arrived
 from hooks.rotation.move.plan import plan_workloads
-from hooks.rotation.move.progress import Progress, read_members, read_progress
+from hooks.rotation.move.progress import Progress, read_members
 from noderotation.forecast.model.engine.evictions import POD_START
+from noderotation.forecast.model.engine.failing_moves import progress_of_move
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.move_pace import MovablePods, MovableWorkload
 
@@ -44,7 +45,10 @@ def movable_pods_of(
     hung = {pod.key: pod for pdb in budgets for pod in pods_that_close(pdb, unready)}
     in_order = [*hung.values(), *pods]
     if isinstance(claim.move, MoveState):
-        return MovablePods(tuple(_continued(fleet, claim, claim.move, in_order, safety, now)))
+        begun = progress_of_move(fleet, safety, claim, now)
+        return MovablePods(
+            tuple(_continued(fleet, claim, e, in_order, budgets, now) for e in begun)
+        )
     records = plan_workloads(fleet, pods, patience, (), now)
     workloads = tuple(_workload(fleet, claim, each, in_order, budgets) for each in records)
     return MovablePods(workloads) if workloads else None
@@ -53,32 +57,24 @@ def movable_pods_of(
 def _continued(
     fleet: Fleet,
     claim: Claim,
-    move: MoveState,
+    progress: Progress,
     pods: Sequence[Pod],
-    safety: Safety,
+    budgets: Sequence[Budget],
     now: datetime,
-) -> Iterator[MovableWorkload]:
-    """Yield the workloads of a move in progress, with the replacements that are already on their way."""
-    budgets = pdbs_after_failover(fleet, safety, fleet.pods_on(claim.node_name))
-    try:
-        workloads = read_progress(fleet, move, claim.node_name, safety.recovery_timeout, now)
-    except ReadError:
-        # The hook server cannot continue such a move either, and reports that itself.
-        return
-    for progress in workloads:
-        # The graceful drain keeps the old Pod until the awaited one is Ready.
-        left = () if progress.is_restarted and progress.outstanding else pods
-        workload = _workload(fleet, claim, progress.record, left, budgets)
-        waited = now - (progress.record.since or now)
-        rest = max(workload.start_time - waited, SHORT_RESYNC_DELAY)
-        awaited = (rest,) * min(progress.outstanding, LIST_LIMIT)
-        yield replace(
-            workload,
-            awaited=awaited,
-            replaced=tuple(progress.healthy),
-            has_arrived=has_scout_arrived(move, (progress,)),
-            soaks_from=_soaks_from(move, progress),
-        )
+) -> MovableWorkload:
+    """Return a workload of a move in progress, with the replacements that are already on their way."""
+    # The graceful drain keeps the old Pod until the awaited one is Ready.
+    left = () if progress.is_restarted and progress.outstanding else pods
+    workload = _workload(fleet, claim, progress.record, left, budgets)
+    waited = now - (progress.record.since or now)
+    rest = max(workload.start_time - waited, SHORT_RESYNC_DELAY)
+    return replace(
+        workload,
+        awaited=(rest,) * min(progress.outstanding, LIST_LIMIT),
+        replaced=tuple(progress.healthy),
+        has_arrived=has_scout_arrived(claim.progress, (progress,)),
+        soaks_from=_soaks_from(claim.progress, progress),
+    )
 
 
 def _soaks_from(move: MoveState, progress: Progress) -> datetime:

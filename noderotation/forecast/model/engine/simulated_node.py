@@ -197,11 +197,7 @@ class NodeLoad:
 
     def refuses_drain_at(self, at: datetime) -> bool:
         """Return whether the eviction of a Pod is expected to be refused at the given time."""
-        return any(
-            each.hazard.reason.traits.harm is Harm.REFUSED
-            and (each.until is None or at < each.until)
-            for each in self.hazards
-        )
+        return any(each.reason.traits.harm is Harm.REFUSED for each in self.hazards_at(at))
 
     def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:
         """Return the hazards that are expected to exist at the given time, most serious first."""

@@ -32,7 +32,7 @@ def describe_strict_pdb(
         return ""
     budget = budgets[strictest]
     return (
-        f"PodDisruptionBudget {budget.namespace}/{budget.name} allows {counted(budget.spare, 'disruption')},"
+        f"PodDisruptionBudget {budget.key} allows {counted(budget.spare, 'disruption')},"
         f" so NodePool {pool} cannot rotate {lanes} nodes at once. For a faster rollout, set that PDB's"
         f' maxUnavailable to "{policy.unavailable_percent}%".'
     )
