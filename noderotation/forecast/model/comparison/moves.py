@@ -113,21 +113,16 @@ def moves_of(
     return moves
 
 
-def _is_released_while_unready(replica: Replica, drain: Drain) -> bool:
-    """Return whether noderotation evicts the unready Pod just before the drain, which would wait for it."""
-    life = drain.life
-    if replica.pod.ready or life.rotation is None or not life.has_new_node_first:
-        return False
-    return replica.pod.key in life.load.protected.released
-
-
 def _moved_first(
     replica: Replica, replicas: Sequence[Replica], drain: Drain, protection: Protection
 ) -> PodMove | None:
     """Return the move of a Pod that noderotation evicts before the drain, or None for any other Pod."""
-    if _is_released_while_unready(replica, drain):
+    life = drain.life
+    # noderotation evicts an unready Pod just before the drain, which would wait for it.
+    is_released = replica.pod.key in life.load.protected.released
+    if is_released and not replica.pod.ready and life.rotation and life.has_new_node_first:
         return _move(replica, drain, drain.start)
-    for planned in (attempt.move for attempt in drain.life.attempts):
+    for planned in (attempt.move for attempt in life.attempts):
         if planned is None or (times := planned.pods.get(replica.pod.key)) is None:
             continue
         left = add_clamped(planned.counted_from, times.evicted)

@@ -54,12 +54,13 @@ class PodIndex:
             self._selected[key] = tuple(
                 pod
                 for each in (self.by_namespace if namespace is None else (namespace,))
-                for pod in self._possible_matches(each, selector)
+                for pod in self.possible_matches(each, selector)
                 if pod.phase not in FINISHED_PHASES and matches(selector, pod.labels)
             )
         return self._selected[key]
 
-    def _possible_matches(self, namespace: str, selector: Selector) -> Sequence[Pod]:
+    def possible_matches(self, namespace: str, selector: Selector) -> Sequence[Pod]:
+        """Return some Pods of the namespace, which include all that match ``selector``."""
         groups = (self._by_label.get((namespace, label), ()) for label in selector.match_labels)
         return min(groups, key=len, default=self.by_namespace.get(namespace, ()))
 
