@@ -2,7 +2,6 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
-from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
@@ -28,6 +27,7 @@ from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.graceful_drain import Protection
 from noderotation.forecast.model.engine.job_ends import expected_end
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
+from noderotation.forecast.model.engine.starting_pods import as_started
 from noderotation.forecast.model.engine.working_hours import WorkingHours
 from noderotation.forecast.model.plan.plan import Plan, PoolPlan
 
@@ -225,10 +225,7 @@ def _awaited_by_moves(fleet: Fleet, plan: Plan) -> frozenset[str]:
 
 def _with_ready_pods(replicas: Replicas, keys: Container[str]) -> Replicas:
     def once_started(replica: Replica) -> Replica:
-        if replica.pod.key not in keys:
-            return replica
-        pod = replace(replica.pod, phase="Running", conditions=(("Ready", "True", ""),))
-        return replica._replace(pod=pod)
+        return replica._replace(pod=as_started(replica.pod)) if replica.pod.key in keys else replica
 
     return {workload: list(map(once_started, own)) for workload, own in replicas.items()}
 

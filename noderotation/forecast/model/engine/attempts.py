@@ -76,12 +76,6 @@ class AttemptPredictor:
             node, now, terms, fails=self._random.random() < self._assumptions.failure_rate
         )
 
-    def predict_in_progress(
-        self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None
-    ) -> Attempt:
-        """Return the predicted outcome of a rotation that is already in progress when the forecast starts."""
-        return replace(self._continue(node, rotation, terms), canary=rotation.is_canary)
-
     def is_cancelled(self, rotation: ActiveRotation) -> bool:
         """Return whether a rotation in progress is rolled back without a failure, as it is after a halt."""
         # A stop is final, even if its cause is over.
@@ -98,18 +92,15 @@ class AttemptPredictor:
         # The end of a hold cannot be predicted.
         return obs.pool.hold is not None or cancellation(situation, rotation.claim) is not None
 
-    def _continue(
+    def predict_in_progress(
         self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None
     ) -> Attempt:
+        """Return the predicted outcome of a rotation that is already in progress when the forecast starts."""
         is_stopped = rotation.is_aborted or rotation.is_stopping or rotation.stop_reason is not None
         failed = not rotation.claim.deleting and fatal_pull(self._policy, rotation.claim)
         if is_stopped or failed or self.is_cancelled(rotation):
-            return Attempt(
-                rotation.lane.mode,
-                rotation.start,
-                None,
-                self._rolled_back_at(node, rotation, terms),
-            )
+            end = self._rolled_back_at(node, rotation, terms)
+            return Attempt(rotation.lane.mode, rotation.start, None, end)
         if rotation.deleted is not None:
             drain = self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
             return self._with_shutdown(drain, rotation.claim.drained_at)
@@ -151,10 +142,8 @@ class AttemptPredictor:
         last_chance = bool(hazards) and is_last_chance(
             policy, rotation.lane, rotation.claim, hazards, now
         )
-        blocked = bool(
-            blocking_hazard(hazards, policy, rotation.claim, now, last_chance=last_chance)
-        )
-        fails = node.has_unmovable_pods or blocked
+        blocking = blocking_hazard(hazards, policy, rotation.claim, now, last_chance=last_chance)
+        fails = node.has_unmovable_pods or blocking is not None
         pull = current_pull(rotation.claim)
         if rotation.deregistered is not None and not fails:
             deleted = self._deregistered_at(node, rotation.deregistered)
@@ -249,11 +238,9 @@ class AttemptPredictor:
             # The drain waits for protected Jobs, but no longer than the terminationGracePeriod.
             wait = node.load.jobs_end - deleted
             drain_time = max(drain_time, min(wait, duration_or_none(grace) or wait))
-        end = (
-            None
-            if drain_time is None
-            else max(add_clamped(deleted, drain_time), self._forecast_start)
-        )
+        end = None
+        if drain_time is not None:
+            end = max(add_clamped(deleted, drain_time), self._forecast_start)
         waits = None if drain_time == usual else self._waits_from(node, deleted, usual)
         waits = None if waits and end and end <= waits else waits
         return Attempt(

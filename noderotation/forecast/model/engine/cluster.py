@@ -74,11 +74,8 @@ class SimulatedPool:
                 self.lanes[number] = replace(self.lanes[number], delete_decided=True)
         pool = self._pool
         lanes = tuple(self.lanes.values())
-        if (lanes, self.awaited, self.last_failure_at) != (
-            pool.lanes,
-            pool.awaited,
-            pool.last_failure_at,
-        ):
+        current = lanes, self.awaited, self.last_failure_at
+        if current != (pool.lanes, pool.awaited, pool.last_failure_at):
             self._pool = replace(
                 pool, lanes=lanes, awaited=self.awaited, last_failure_at=self.last_failure_at
             )
@@ -106,7 +103,7 @@ class SimulatedPool:
                 claims[node.claim.name] = replace(node.claim, ready=False)
         for node in self.in_progress:
             attempt = node.attempts[-1]
-            deleted = self._is_deleted(node)
+            deleted = (attempt.deleted or NEVER) <= now
             state = ClaimState.MOVING if self._evicts(node) else ClaimState.PENDING
             state = ClaimState.DRAINING if deleted else state
             known = claims[node.claim.name]
@@ -127,9 +124,6 @@ class SimulatedPool:
         found = node.claim.surge_claim if len(node.attempts) == 1 else None
         is_ready = (node.attempts[-1].ready_at or NEVER) <= self._clock.now
         return found or (node.successor_name if is_ready else None)
-
-    def _is_deleted(self, node: SimulatedNode) -> bool:
-        return (node.attempts[-1].deleted or NEVER) <= self._clock.now
 
     def _evicts(self, node: SimulatedNode) -> bool:
         return (node.attempts[-1].evicts_from or NEVER) <= self._clock.now

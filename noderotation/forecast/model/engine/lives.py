@@ -79,11 +79,8 @@ class NodeLives:
             if node.skip_cause is None:
                 self.enqueue(node)
                 model.schedule_sync(now)
-            if (
-                now
-                < (rested := backoff_end(model.policy, claim))
-                > timetable.next_attempt(claim).until
-            ):
+            rested = backoff_end(model.policy, claim)
+            if rested > now and rested > timetable.next_attempt(claim).until:
                 # The node regains its place in the queue when its whole back-off is over.
                 model.events.schedule_at(rested, partial(self.enqueue_when_due, node))
             if not drifted:

@@ -49,9 +49,6 @@ class NewCapacity:
         # The replacement of an evicted Pod is younger than the node's Pods, so it comes after them.
         ahead = [each.rank for each in movers if now < each.leaves]
         places = (n + bisect_left(ahead, rank) for n, rank in enumerate(sorted(ranks)))
-        is_postponed = any(len(movers) - len(starting) <= place < len(movers) for place in places)
-        return (
-            min(*starting, *(e.leaves for e in movers if now < e.leaves), NEVER)
-            if is_postponed
-            else now
-        )
+        if any(len(movers) - len(starting) <= place < len(movers) for place in places):
+            return min(*starting, *(e.leaves for e in movers if now < e.leaves), NEVER)
+        return now

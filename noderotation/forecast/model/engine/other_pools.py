@@ -14,7 +14,7 @@ from hooks.rotation.checks.may_start.successor_pools import (
     selected_pools,
     why_unusable,
 )
-from hooks.rotation.model.durations import NEVER, known
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.moves import Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -53,12 +53,6 @@ def pools_taking_over(fleet: Fleet, obs: Observation, policy: Policy, claim: Cla
     pods = pods_with_volumes(fleet, claim.node_name)
     choice = choose_pools(replace(obs, now=NEVER), fleet, policy, claim, node, pods)
     return [pool for pool in choice if pool.name != obs.pool.name and not is_at_limit(pool)]
-
-
-def first_unfrozen(pools: Iterable[Pool], now: datetime) -> datetime | None:
-    """Return from when one of the NodePools is not frozen, or None if there are no NodePools."""
-    ends = (known(pool.freeze) or now for pool in pools)
-    return min(ends, default=None)
 
 
 def returns_at(pool: Pool, now: datetime) -> Returns:

@@ -162,9 +162,8 @@ class PoolSimulator:
             awaited = awaited_annotation(selection, search.capacity_blocker)
             return cause_of_skip(node, blocker, now), awaited
         if self._gives_way(node):
-            return Cause(Reason.WORKLOAD_BUSY), awaited_annotation_for(
-                node.claim, selection.workloads
-            )
+            awaited = awaited_annotation_for(node.claim, selection.workloads)
+            return Cause(Reason.WORKLOAD_BUSY), awaited
         self._rotations.start(node, search.candidate(node.claim))
         return None, None
 

@@ -37,9 +37,10 @@ def protected_pods_of(fleet: Fleet, candidate: Candidate) -> ProtectedPods:
     now = candidate.situation.now
     safety = candidate.situation.policy.safety
     released = candidate.released
+    detached = frozenset() if safety.detaches else _detached_by_a_move(fleet, candidate)
     helped = ProtectedPods(
         releasable=_helped_by_annotation(fleet, candidate) - released,
-        detachable=_helped_by_detach(fleet, candidate) - released,
+        detachable=detached - released,
         kept_singles=frozenset(_kept_singles(fleet, candidate)),
     )
     if not released:
@@ -71,12 +72,6 @@ def _helped_by_annotation(fleet: Fleet, candidate: Candidate) -> frozenset[str]:
     return released_pods(annotated, situation.policy.safety, candidate.claim, situation.now)
 
 
-def _helped_by_detach(fleet: Fleet, candidate: Candidate) -> frozenset[str]:
-    if candidate.situation.policy.safety.detaches:
-        return frozenset()
-    return _detached_by_a_move(fleet, candidate)
-
-
 def _detached_by_a_move(fleet: Fleet, candidate: Candidate) -> frozenset[str]:
     now = candidate.situation.now
     safety = candidate.situation.policy.safety
@@ -104,11 +99,11 @@ def advised(cause: Cause, load: NodeLoad, pool: str) -> Cause:
     """Return the cause of a node's hazards with the advice that fits the node's blocking Pods."""
     alike = [each for each in load.hazards if each.hazard.reason == cause.code]
     own = next((each.advice for each in alike if each.advice), "")
-    remedy = advice_on_protection(load, (each.hazard.pod for each in alike))
-    if not own and not remedy:
+    blocking = [each.hazard.pod for each in alike]
+    if not own and not advice_on_protection(load, blocking):
         return cause
     general = own or causes.advice_for(cause, pool)
-    return replace(cause, advice=f"{remedy} Otherwise: {general}" if remedy else general)
+    return replace(cause, advice=with_advice_on_protection(general, load, blocking))
 
 
 def with_advice_on_protection(advice: str, load: NodeLoad, blocking: Iterable[str]) -> str:

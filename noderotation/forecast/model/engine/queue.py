@@ -44,8 +44,6 @@ class RotationQueue:
 
     def demote_first(self, situation: Situation) -> None:
         """Move back the nodes at the front that have lost their priority, such as for being too late."""
-        while (
-            self._nodes
-            and queue_key(situation, (first := self._nodes[0]).claim) > self._keys[first]
-        ):
-            self.enter(first, situation)
+        nodes = self._nodes
+        while nodes and queue_key(situation, nodes[0].claim) > self._keys[nodes[0]]:
+            self.enter(nodes[0], situation)

@@ -67,9 +67,8 @@ class Rotations:
         is_canary = move is not None and move.canary
         terms = None
         if node.load.movable is not None:
-            has_failed = bool(candidate.situation.pool.returns_in_a_row) or has_failed_before(
-                candidate
-            )
+            has_returned = bool(candidate.situation.pool.returns_in_a_row)
+            has_failed = has_returned or has_failed_before(candidate)
             tests_successor = is_canary or has_failed or model.canaries.is_untested(now)
             terms = terms_of_move(
                 candidate.situation, node, now, is_canary=is_canary, tests_successor=tests_successor
@@ -105,7 +104,8 @@ class Rotations:
             self._cancelled.add(node)
         lane = replace(lane, workloads=node.load.workloads, verifying=None)
         terms = self._terms_in_progress(node, rotation)
-        self._start_attempt(node, lane, model.attempts.predict_in_progress(node, rotation, terms))
+        attempt = model.attempts.predict_in_progress(node, rotation, terms)
+        self._start_attempt(node, lane, replace(attempt, canary=rotation.is_canary))
 
     def _terms_in_progress(self, node: SimulatedNode, rotation: ActiveRotation) -> MoveTerms | None:
         model = self._model
@@ -184,19 +184,16 @@ class Rotations:
         if node.rotation is None:
             if has_failed or is_cancelled:
                 self._lives.enqueue_when_due(node)
-        elif lane is not None and lane.to_verify is not None and lane.to_verify.canary:
-            # Without a surge, the Pods are Ready only once the new node is.
-            recovered = max(now, node.rotation.start + model.attempts.surge_time)
-            verified = model.canaries.verify(node, recovered, model.queue)
-            self._verify(lane.number, lane.to_verify, recovered, verified)
-        elif (
-            lane is not None
-            and lane.to_verify is not None
-            and lane.number > model.policy.parallelism
-        ):
-            # A lane that stood in for a waiting one keeps its place until its cooldown is over.
-            rested = add_clamped(now, model.policy.cooldown_after)
-            self._verify(lane.number, replace(lane.to_verify, workloads=()), now, rested)
+        elif lane is not None and lane.to_verify is not None:
+            if lane.to_verify.canary:
+                # Without a surge, the Pods are Ready only once the new node is.
+                recovered = max(now, node.rotation.start + model.attempts.surge_time)
+                verified = model.canaries.verify(node, recovered, model.queue)
+                self._verify(lane.number, lane.to_verify, recovered, verified)
+            elif lane.number > model.policy.parallelism:
+                # A lane that stood in for a waiting one keeps its place until its cooldown is over.
+                rested = add_clamped(now, model.policy.cooldown_after)
+                self._verify(lane.number, replace(lane.to_verify, workloads=()), now, rested)
         model.schedule_sync(self._next_sync_after(node.rotation))
         model.wake_waiting_pools()
 

@@ -121,11 +121,10 @@ class _Search(Search):
     def _eligible(self, queue: Iterable[SimulatedNode]) -> Iterator[Claim]:
         for node in queue:
             # Once a node waits for a workload, most others do too, and these checks are the cheapest.
-            blocker = (
-                None
-                if self._first_waiting is None
-                else candidate_blocker(self._sync.candidate(node.claim), WORKLOAD_CHECKS)
-            ) or claim_blocker(self._situation, node.claim)
+            blocker = None
+            if self._first_waiting is not None:
+                blocker = candidate_blocker(self._sync.candidate(node.claim), WORKLOAD_CHECKS)
+            blocker = blocker or claim_blocker(self._situation, node.claim)
             if blocker is None:
                 yield node.claim
             else:
@@ -225,6 +224,8 @@ class _Candidate(Candidate):
     def _plan_verification(self) -> VerificationRecord | None:
         now = self.situation.now
         moved = self.life.load.moved
+        if not moved:
+            return None
         canary = self.canaries.is_canary(self.life, now)
         if canary:
             # The choice of the canary depends on which workloads have all their Ready Pods on the node.
@@ -234,8 +235,4 @@ class _Candidate(Candidate):
             # A successor has the load of its old node, even if the only Ready Pod is still there.
             moved = tuple(each._replace(ready=ready.get(each.identity, 1)) for each in moved)
         surge = self.mode is Mode.SURGE
-        return (
-            VerificationRecord(self.claim.name, now, moved, surge=surge, canary=canary)
-            if moved
-            else None
-        )
+        return VerificationRecord(self.claim.name, now, moved, surge=surge, canary=canary)

@@ -13,6 +13,7 @@ from typing import Final
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
 from hooks.rotation.policy.schedule import duration_or_none
+from noderotation.forecast.model.engine.attempts import TICK
 from noderotation.forecast.model.engine.cluster import SimulatedCluster
 from noderotation.forecast.model.engine.drift import KarpenterDrift
 from noderotation.forecast.model.engine.event_queue import (
@@ -57,10 +58,8 @@ def simulate(
     if not initial_states:
         return {}
     # Reject a forecast that is too large without simulating it first.
-    if (
-        sum(_min_replacements(state, assumed.span) for state in initial_states)
-        > MAX_ATTEMPTS_AND_EXPIRIES
-    ):
+    replacements = sum(_min_replacements(state, assumed.span) for state in initial_states)
+    if replacements > MAX_ATTEMPTS_AND_EXPIRIES:
         raise ForecastTooLarge
     events = EventQueue(now)
     until = now + assumed.span
@@ -73,7 +72,9 @@ def simulate(
         if policy is None:
             # The NodePool's RotationPolicy is invalid or several policies conflict, so there are no
             # rotations to simulate.
-            cause = _why_not_rotated(state.governance)
+            policies = " and ".join(f"RotationPolicy {name}" for name in state.governance.names)
+            detail = f"The NodePool is selected by {policies}."
+            cause = Cause(NOT_GOVERNED[state.governance.kind], detail)
             lives = UnrotatedLives(state.obs.pool, world.karpenter, cause, generations=0)
             nodes = lives.begin(nodes)
         else:
@@ -117,11 +118,4 @@ def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
     if lifetime is None or state.governance.policy is None:
         return 0
     deadlines = (node.deadline for node in state.lives if node.deadline and node.deadline < until)
-    return sum(
-        min(until - deadline, span) // max(lifetime, timedelta(seconds=1)) for deadline in deadlines
-    )
-
-
-def _why_not_rotated(governance: Governance) -> Cause:
-    policies = " and ".join(f"RotationPolicy {name}" for name in governance.names)
-    return Cause(NOT_GOVERNED[governance.kind], f"The NodePool is selected by {policies}.")
+    return sum(min(until - deadline, span) // max(lifetime, TICK) for deadline in deadlines)

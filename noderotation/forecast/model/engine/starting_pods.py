@@ -27,7 +27,7 @@ def with_started_pods(fleet: Fleet, now: datetime) -> Fleet:
         ]
     if not starting:
         return fleet
-    started = {pod.key: _started(pod) for pod in starting}
+    started = {pod.key: as_started(pod) for pod in starting}
     pods = {
         node: tuple(started.get(pod.key, pod) for pod in own) for node, own in fleet.pods.items()
     }
@@ -54,7 +54,8 @@ def _is_starting(pod: Pod, now: datetime) -> bool:
     return judge(pod, now, Terms(STILL_STARTING)).state is State.STARTING
 
 
-def _started(pod: Pod) -> Pod:
+def as_started(pod: Pod) -> Pod:
+    """Return the Pod as it is when it runs and is Ready."""
     others = tuple(each for each in pod.conditions if each[0] != "Ready")
     return replace(pod, phase="Running", conditions=(*others, ("Ready", "True", "")))
 
