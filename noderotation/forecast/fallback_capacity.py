@@ -20,16 +20,12 @@ from noderotation.forecast.wording import named
 
 
 def fallback_findings(
-    policy: Policy,
-    pool: Pool,
-    claims: Sequence[Claim],
-    pools: Sequence[Pool],
+    policy: Policy, pool: Pool, claims: Sequence[Claim], pools: Sequence[Pool]
 ) -> Iterator[Finding]:
     """Yield the warnings for one NodePool and its NodeClaims. ``pools`` are all NodePools of the cluster."""
     if policy.recreate or pool.static:
         return
-    disruption = pool.disruption
-    consolidates = disruption.consolidates and ALWAYS_PAUSED not in pauses_of(disruption.budgets)
+    consolidates = is_consolidated(pool)
     selected = selected_pools(policy, pools) if policy.chooses_pools else []
     if names.CAPACITY_TYPE_LABEL in policy.required:
         # The user has asked for these NodePools, so this matters even with consolidation.
@@ -58,6 +54,11 @@ def fallback_findings(
             " consolidationPolicy to WhenEmptyOrUnderutilized.",
             "spec.weight",
         )
+
+
+def is_consolidated(pool: Pool) -> bool:
+    """Return whether the NodePool has consolidation on, and no disruption budget pauses it at all times."""
+    return pool.disruption.consolidates and ALWAYS_PAUSED not in pauses_of(pool.disruption.budgets)
 
 
 def _capacity_type_kept(policy: Policy, problem: str) -> Finding:

@@ -4,14 +4,14 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from hooks.rotation.disruption.budgets import drift_budgets_of, pauses_of
+from hooks.rotation.disruption.budgets import drift_budgets_of
 from hooks.rotation.disruption.protection import holds_back_consolidation
 from hooks.rotation.model.durations import ALWAYS, NEVER, known
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.consolidation import ALWAYS_PAUSED
 from hooks.rotation.policy.schedule import deadline
+from noderotation.forecast.fallback_capacity import is_consolidated
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Assumptions
 from noderotation.forecast.model.engine.simulation import simulate
@@ -40,16 +40,11 @@ class PauseEffects:
 
 def open_disruptions(pool: Pool, policy: Policy | None, now: datetime) -> Iterator[str]:
     """Yield "drift" and "consolidation", unless they are blocked throughout the NodePool's freeze."""
-    disruption = pool.disruption
-    if not pool.drift_is_held and drift_budgets_of(disruption).pause_end(now) < pool.freeze:
+    if not pool.drift_is_held and drift_budgets_of(pool.disruption).pause_end(now) < pool.freeze:
         yield "drift"
     if holds_back_consolidation(pool, policy, now):
         return
-    if (
-        disruption.consolidates
-        and not pool.static
-        and ALWAYS_PAUSED not in pauses_of(disruption.budgets)
-    ):
+    if is_consolidated(pool) and not pool.static:
         yield "consolidation"
 
 

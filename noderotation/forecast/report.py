@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo
 from typing import Final
 
@@ -11,6 +11,7 @@ from hooks.rotation.disruption.gap import Gap
 from hooks.rotation.model.codes import Code, Finding, ObjectCode
 from hooks.rotation.model.durations import NEVER, format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import pdb_selects_pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
@@ -119,9 +120,9 @@ def build_report(
     many rotations and expiries to simulate.
     """
     unready = list(new_node_notes(cluster.fleet, cluster.fleet.pools(), now))
-    cluster = replace(cluster, fleet=with_started_pods(cluster.fleet, now))
-    forecast = build_plan(cluster.fleet, now, assumed, progress)
-    alone = build_alone(cluster.fleet, now, assumed)
+    fleet = with_started_pods(cluster.fleet, now)
+    forecast = build_plan(fleet, now, assumed, progress)
+    alone = build_alone(fleet, now, assumed)
     lives = {each.pool.name: each.lives for each in (*alone.pools, *forecast.pools)}
     check_result = check_report.build_check_report(cluster.inputs, now, lives)
     overloaded_pools = {
@@ -142,42 +143,40 @@ def build_report(
         or row.pool not in overloaded_pools
         or (row.finding.code, row.pool) in untested
     ]
-    findings += _safety_findings(cluster.fleet, forecast)
-    findings += _move_findings(cluster.fleet, forecast)
-    findings += _overdue_findings(forecast)
-    draining = draining_nodes(cluster.fleet, cluster.fleet.claims.values(), now)
+    findings += _pool_findings(fleet, forecast)
+    draining = draining_nodes(fleet, fleet.claims.values(), now)
     findings += _stuck_findings(draining, forecast)
-    comparison = compare(cluster.fleet, forecast, alone)
+    comparison = compare(fleet, forecast, alone)
     # Without any policy, a note for each NodePool that no policy selects would say nothing.
-    notes = [n for n in check_result.notes if cluster.fleet.policies or n.topic != "no policy"]
-    notes += _removal_notes(cluster.fleet, lives)
-    notes += map(Note, no_way_back(cluster.fleet.pools(), cluster.fleet.policies))
+    notes = [n for n in check_result.notes if fleet.policies or n.topic != "no policy"]
+    notes += _removal_notes(fleet, lives)
+    notes += map(Note, no_way_back(fleet.pools(), fleet.policies))
     notes += (
         Note(f"NodePool {each.pool} has ageThreshold: auto. {change.sentences}", each.pool)
         for each in check_result.figures
         if each.life and (change := each.life.by_calendar)
     )
-    notes += _assumption_notes(cluster.fleet, forecast, alone)
-    notes[:0] = _endless_pod_notes(cluster.fleet, forecast)
+    notes += _assumption_notes(fleet, forecast, alone)
+    notes[:0] = _endless_pod_notes(fleet, forecast)
     notes[:0] = unready
-    notes += _volume_notes(cluster.fleet, comparison)
-    notes += _dead_pod_notes(cluster.fleet, forecast)
-    if cluster.fleet.drain_rules.is_preview:
+    notes += _volume_notes(fleet, comparison)
+    notes += _dead_pod_notes(fleet, forecast)
+    if fleet.drain_rules.is_preview:
         # Short outputs show only the first notes.
-        setting = "on" if cluster.fleet.drain_rules.terms.protect_last_replica else "off"
+        setting = "on" if fleet.drain_rules.terms.protect_last_replica else "off"
         text = f"This forecast previews the graceful drain, with protectLastReplica {setting}."
         notes.insert(0, Note(text))
-    if cluster.fleet.graceful_drain:
-        notes += map(Note, _graceful_drain_notes(cluster.fleet, comparison))
+    if fleet.graceful_drain:
+        notes += map(Note, _graceful_drain_notes(fleet, comparison))
     if untested:
         text = (
             "The plan has too many nodes to test policy changes for these NodePools: "
             f"{', '.join(sorted(pool for _, pool in untested))}. Use a shorter --for."
         )
         notes.append(Note(text))
-    risks = find_pod_risks(cluster.fleet, forecast, comparison)
+    risks = find_pod_risks(fleet, forecast, comparison)
     return Report(
-        cluster.fleet,
+        fleet,
         forecast,
         findings,
         notes,
@@ -195,24 +194,6 @@ def _stuck_findings(draining: Sequence[DrainingNode], plan: Plan) -> Iterator[ch
     for node in (each for each in draining if each.is_stuck):
         finding = Finding("warning", Reason.DRAIN_STUCK, f"{node.description} {node.advice}")
         yield check_report.Row(finding, policies.get(node.claim.pool), node.claim.pool)
-
-
-def _overdue_findings(plan: Plan) -> Iterator[check_report.Row]:
-    """Yield a warning for each NodePool and cause for which nodes become older than ``maxAge``."""
-    for each in plan.pools:
-        if each.policy is None:
-            continue
-        by_cause = defaultdict(list)
-        for node in overdue_nodes(each.policy, each.lives):
-            by_cause[node.cause.code].append(node)
-        for first, *others in by_cause.values():
-            sentences = [first.describe(plan.now)]
-            if first.cause.detail:
-                sentences.append(causes.with_period(first.cause.detail))
-            if others:
-                sentences.append(f"The same cause delays {counted(len(others), 'more node')}.")
-            finding = Finding("warning", ObjectCode.MAX_AGE_EXCEEDED, " ".join(sentences))
-            yield check_report.Row(finding, each.policy.name, each.pool.name)
 
 
 def _removal_notes(fleet: Fleet, lives: Mapping[str, Sequence[SimulatedNode]]) -> Iterator[Note]:
@@ -350,46 +331,59 @@ def _graceful_drain_notes(fleet: Fleet, comparison: Comparison) -> Iterator[str]
         )
 
 
-def _safety_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
-    """Yield a fatal finding for each halt, and a warning for each broken workload or drift loop."""
-    for each in plan.pools:
-        pool = each.pool
-        policy = each.policy
-        if policy is None:
-            continue
-        if each.halt is not None:
-            message = describe_halt(pool.name, each.halt)
-            # The plan itself counts only the outages that have yet to begin.
-            if down := describe_down(fleet, pool, plan.now):
-                message = f"{down} {message}"
-            yield check_report.Row(Finding("fatal", Reason.HALTED, message), policy.name, pool.name)
-        for broken in broken_workloads_of(fleet, pool):
-            finding = Finding("warning", names.WORKLOAD_NOT_RECOVERED, describe_broken(broken))
-            yield check_report.Row(finding, policy.name, pool.name)
-        if (loop := drift_loop_of(pool, policy, plan.now)) is not None:
-            finding = Finding("warning", Reason.DRIFT_LOOP, loop.message)
-            yield check_report.Row(finding, policy.name, pool.name)
+def _pool_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
+    """Yield the findings about the NodePools that have a valid policy, one kind after the other."""
+    governed = [(each, each.policy) for each in plan.pools if each.policy]
+    for each, policy in governed:
+        for finding in _safety_findings(fleet, each, policy, plan.now):
+            yield check_report.Row(finding, policy.name, each.pool.name)
+    for each, policy in governed:
+        for finding in _move_findings(fleet, each.pool, policy, plan.now):
+            yield check_report.Row(finding, policy.name, each.pool.name)
+    for each, policy in governed:
+        for finding in _overdue_findings(each, plan.now):
+            yield check_report.Row(finding, policy.name, each.pool.name)
 
 
-def _move_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
-    """Yield a warning for each NodePool that may not move Pods, and for each node whose move went back."""
-    for each in plan.pools:
-        pool = each.pool
-        policy = each.policy
-        if policy is None or not policy.move_first:
-            continue
-        if pool.move_problem:
-            message = describe_problem(pool.move_problem)
-            finding = Finding("warning", Reason.MOVE_NOT_PERMITTED, message)
-            yield check_report.Row(finding, policy.name, pool.name)
-        if wait := pool_wait_of(pool, policy, plan.now):
-            message = f"{wait.description} {return_advice(pool.name)}."
-            finding = Finding("warning", Reason.REPEATED_RETURNS, message)
-            yield check_report.Row(finding, policy.name, pool.name)
-        for node in returned_nodes_of(fleet, pool, policy, plan.now):
-            message = (
-                f"{node.description} {return_advice(pool.name)}. The plan assumes that the next move"
-                " succeeds."
-            )
-            finding = Finding("warning", Reason.MOVE_RETURNED, message)
-            yield check_report.Row(finding, policy.name, pool.name)
+def _safety_findings(
+    fleet: Fleet, plan: PoolPlan, policy: Policy, now: datetime
+) -> Iterator[Finding]:
+    """Yield a fatal finding for a halt, and a warning for each broken workload or drift loop."""
+    if plan.halt is not None:
+        message = describe_halt(plan.pool.name, plan.halt)
+        # The plan itself counts only the outages that have yet to begin.
+        if down := describe_down(fleet, plan.pool, now):
+            message = f"{down} {message}"
+        yield Finding("fatal", Reason.HALTED, message)
+    for broken in broken_workloads_of(fleet, plan.pool):
+        yield Finding("warning", names.WORKLOAD_NOT_RECOVERED, describe_broken(broken))
+    if (loop := drift_loop_of(plan.pool, policy, now)) is not None:
+        yield Finding("warning", Reason.DRIFT_LOOP, loop.message)
+
+
+def _move_findings(fleet: Fleet, pool: Pool, policy: Policy, now: datetime) -> Iterator[Finding]:
+    """Yield a warning if the NodePool may not move Pods, and for each node whose move went back."""
+    if not policy.move_first:
+        return
+    if pool.move_problem:
+        yield Finding("warning", Reason.MOVE_NOT_PERMITTED, describe_problem(pool.move_problem))
+    advice = return_advice(pool.name)
+    if wait := pool_wait_of(pool, policy, now):
+        yield Finding("warning", Reason.REPEATED_RETURNS, f"{wait.description} {advice}.")
+    for node in returned_nodes_of(fleet, pool, policy, now):
+        message = f"{node.description} {advice}. The plan assumes that the next move succeeds."
+        yield Finding("warning", Reason.MOVE_RETURNED, message)
+
+
+def _overdue_findings(plan: PoolPlan, now: datetime) -> Iterator[Finding]:
+    """Yield a warning for each cause for which the NodePool's nodes become older than ``maxAge``."""
+    by_cause = defaultdict(list)
+    for node in overdue_nodes(plan.policy, plan.lives):
+        by_cause[node.cause.code].append(node)
+    for first, *others in by_cause.values():
+        sentences = [first.describe(now)]
+        if first.cause.detail:
+            sentences.append(causes.with_period(first.cause.detail))
+        if others:
+            sentences.append(f"The same cause delays {counted(len(others), 'more node')}.")
+        yield Finding("warning", ObjectCode.MAX_AGE_EXCEEDED, " ".join(sentences))

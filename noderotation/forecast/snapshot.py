@@ -49,11 +49,8 @@ class Snapshot:
             name: as_drifted(claim, now) if name in names else claim
             for name, claim in self.fleet.claims.items()
         }
-        return replace(
-            self,
-            fleet=replace(self.fleet, claims=claims),
-            inputs=self.inputs.with_drift(names, now),
-        )
+        inputs = self.inputs.with_drift(names, now)
+        return replace(self, fleet=replace(self.fleet, claims=claims), inputs=inputs)
 
     def with_expected_budgets(
         self, now: datetime, *, read_at: datetime | None, is_proposal: bool

@@ -38,22 +38,16 @@ class Outlook:
 class Timers:
     """The times at which the waits of a NodePool can end."""
 
-    surge_limits: Sequence[datetime]
+    phase_limits: Sequence[datetime]
+    """When the phase of each rotation in progress reaches its time limit, or is expected to end."""
     drain_limits: Sequence[datetime]
     verifications: Sequence[datetime]
     next_due: datetime | None
     """When the next node becomes due, or may be tried again."""
     stuck_workloads: frozenset[str]
     """The workloads that a drain in any NodePool still reserves although its time limit has passed."""
-    move_ends: Sequence[datetime]
-    """When each move in progress is expected to end. A move has no time limit of its own."""
     returns: Sequence[datetime]
     """When each failing move goes back, which changes what the whole NodePool waits for."""
-
-    @property
-    def phase_limits(self) -> Sequence[datetime]:
-        """When the phase of each rotation in progress reaches its time limit, or is expected to end."""
-        return [*self.surge_limits, *self.move_ends, *self.drain_limits]
 
 
 def outlook_of(

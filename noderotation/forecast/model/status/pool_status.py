@@ -4,7 +4,7 @@ To find out why a rotation does or does not start, this module runs the hook ser
 cluster snapshot.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
@@ -195,12 +195,11 @@ def pool_status_of(
     ]
     events = [each.upcoming for each in rotations if each.upcoming is not None]
     timers = Timers(
-        _time_limits(rotations, Phase.SURGING, now),
-        _time_limits(rotations, Phase.DRAINING, now),
+        [*_time_limits(rotations, now), *_ends_of_moves(rotations, nodes)],
+        _time_limits((each for each in rotations if each.phase is Phase.DRAINING), now),
         [each.until for each in queue.safety.verifications],
         queue.next_due,
         stuck_workloads(fleet, now),
-        _ends_of_moves(rotations, nodes),
         [each.at for each in events if each.event == RETURN],
     )
     outlook = outlook_of(last_lane, governed, decision, remaining, timers)
@@ -240,9 +239,8 @@ def _decision_of(fleet: Fleet, obs: Observation) -> Decision:
         return Decision(Step.IDLE, Reason.HEALTH_UNKNOWN, obs.pool.health_unknown.message)
     decision = decide(obs, fleet)
     # Only the hook server can tell that a move is complete, because the input may lack Pods.
-    if decision.step is Step.DELETE and any(
-        c.is_moving for c in obs.claims if c.name == decision.claim
-    ):
+    is_moving = any(claim.is_moving for claim in obs.claims if claim.name == decision.claim)
+    if decision.step is Step.DELETE and is_moving:
         return Decision(Step.MOVE_PODS, Reason.MOVING_PODS)
     return decision
 
@@ -302,7 +300,9 @@ def _rotations_in_progress(
         progress = _rotation_status(fleet, active, policy, obs.now)
         life = next((node for node in nodes if node.claim.name == active.claim.name), None)
         upcoming = None if policy is None else _upcoming(fleet, obs, policy, progress, life)
-        rotations.append(replace(progress, early=active.claim.name in early, upcoming=upcoming))
+        pull = pre_pull_status_of(fleet, policy, active.claim)
+        is_early = active.claim.name in early
+        rotations.append(replace(progress, early=is_early, pre_pull=pull, upcoming=upcoming))
     return rotations
 
 
@@ -328,11 +328,9 @@ def _upcoming(
     return None
 
 
-def _time_limits(
-    rotations: Sequence[RotationProgress], phase: Phase, now: datetime
-) -> list[datetime]:
-    """Return when each rotation in the phase reaches its time limit, if it has one."""
-    limits = (each.time_limit(now) for each in rotations if each.phase is phase)
+def _time_limits(rotations: Iterable[RotationProgress], now: datetime) -> list[datetime]:
+    """Return when the phase of each rotation reaches its time limit, if it has one. A move has none."""
+    limits = (each.time_limit(now) for each in rotations)
     return [limit for limit in limits if limit is not None]
 
 
@@ -404,24 +402,15 @@ def _describe_skip(claim: Claim, cause: Cause, pool: Pool) -> str:
 def _rotation_status(
     fleet: Fleet, active: ActiveRotation, policy: Policy | None, now: datetime
 ) -> RotationProgress:
-    pull = pre_pull_status_of(fleet, policy, active.claim)
+    claim = active.claim
     if active.is_moving:
         began = now if active.move is None else active.move.started
-        return RotationProgress(active, Phase.MOVING, elapsed(began, now), None, pre_pull=pull)
-    if active.deleted is None:
-        claim = active.claim
-        since = active.deregistered
-        bound = attempt_time_limit(policy, claim, fleet.node(claim.node_name)) if policy else None
-        until = wait_ends_at(policy, claim, since) if policy and since else None
-        return RotationProgress(
-            active,
-            Phase.SURGING,
-            elapsed(active.start, now),
-            bound,
-            pre_pull=pull,
-            deregistering_until=until,
-        )
-    grace = duration_or_none(active.claim.termination_grace_period)
-    return RotationProgress(
-        active, Phase.DRAINING, elapsed(active.deleted, now), grace, pre_pull=pull
-    )
+        return RotationProgress(active, Phase.MOVING, elapsed(began, now), None)
+    if active.deleted is not None:
+        grace = duration_or_none(claim.termination_grace_period)
+        return RotationProgress(active, Phase.DRAINING, elapsed(active.deleted, now), grace)
+    since = active.deregistered
+    bound = attempt_time_limit(policy, claim, fleet.node(claim.node_name)) if policy else None
+    until = wait_ends_at(policy, claim, since) if policy and since else None
+    waited = elapsed(active.start, now)
+    return RotationProgress(active, Phase.SURGING, waited, bound, deregistering_until=until)
