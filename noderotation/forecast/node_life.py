@@ -94,9 +94,9 @@ class NodeLife:
             period = self.timetable.schedule.period
             longer = filter(None, (self._longer_by(count * period) for count in (1, 2)))
             return next((each for each in longer if each.saving >= base + _LEAST_SAVING), None)
-        most = max((each.saving for each in helpful), default=0)
+        most = max(each.saving for each in helpful)
         # Of changes that help about equally, the first one gives up the least.
-        return next((each for each in helpful if each.saving > most - _LEAST_SAVING), None)
+        return next(each for each in helpful if each.saving > most - _LEAST_SAVING)
 
     @cached_property
     def longer_life(self) -> Change | None:

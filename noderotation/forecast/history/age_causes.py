@@ -51,21 +51,17 @@ def cause_of(age: NodeAge, limit: timedelta, archive: Archive) -> AgeCause:
     created = age.node.created_at
     if created is None:
         return AgeCause("AgeNotRecorded", "The history does not say when the node was created.")
-    if age.verdict(limit) is Verdict.UNKNOWN and age.state == RUNNING:
-        return AgeCause(
-            "EndNotObserved", "The input does not show whether the node is still running."
-        )
     if age.verdict(limit) is Verdict.UNKNOWN:
         summary = "The time of the deletion is not known, so the node may have passed the limit."
+        if age.state == RUNNING:
+            summary = "The input does not show whether the node is still running."
         return AgeCause("EndNotObserved", summary)
     passed = created + limit
     found = list(why_not_rotated(age, archive)) or list(_why_not_seen(age, passed, archive))
     found += _why_not_gone(age, created, passed, archive.max_age_of(age.pool))
     attempts = archive.records_of(age.node.node_claim, age.node.uid)
-    if (
-        found[0].code == causes.ATTEMPTS_FAILED
-        and (attempts[0].times.started_at or passed) > passed
-    ):
+    has_failed = found[0].code == causes.ATTEMPTS_FAILED
+    if has_failed and (attempts[0].times.started_at or passed) > passed:
         # The node was over the limit before the first attempt, so the failures only added to its age.
         found.insert(0, found.pop())
     return AgeCause.of_all(found)
@@ -158,7 +154,7 @@ def current_blockers(
     for pool in fleet.pools():
         if any(claim.name in claims for claim in fleet.claims_of(pool.name)):
             obs = fleet.observation(pool, now)
-            old = tuple(c for c in obs.claims if c.name in claims and not c.deleting)
+            old = tuple(c for c in obs.remaining_claims if c.name in claims)
             if blocker := _pool_blocker(fleet, obs):
                 found.update((claim.name, blocker) for claim in old)
             for node in existing_nodes_of(fleet, replace(obs, claims=old)):

@@ -127,15 +127,10 @@ class AgeReport:
         if over:
             running = (row.age for row in self.findings if row.age.state == RUNNING)
             alive = sum(age.verdict(self.limit) is Verdict.OVER for age in running)
-            return (
-                f"{over:,} of {total} {'was' if over == 1 else 'were'} older than {limit}"
-                + (
-                    f", of which {alive:,} {'is' if alive == 1 else 'are'} still running"
-                    if alive
-                    else ""
-                )
-                + (f". Another {unsure:,} may have been." if unsure else ".")
-            )
+            text = f"{over:,} of {total} {'was' if over == 1 else 'were'} older than {limit}"
+            if alive:
+                text += f", of which {alive:,} {'is' if alive == 1 else 'are'} still running"
+            return f"{text}. Another {unsure:,} may have been." if unsure else f"{text}."
         if unsure:
             return f"Cannot tell: {unsure:,} of {total} may have been older than {limit}."
         if self.age_verdict is Verdict.UNKNOWN:

@@ -102,7 +102,8 @@ def node_ages(archive: Archive, period: Period, *, with_newer: bool = False) -> 
 
 def known_nodes(archive: Archive, now: datetime) -> Iterator[NodeAge]:
     """Yield each node once, from the best source: its end's record, its NodeClaim, or any other trace."""
-    governed = {pool: archive.is_governed(pool) for pool in archive.pools}
+    governed = {pool for pool in archive.pools if archive.is_governed(pool)}
+    claims = archive.fleet.claims.values()
     # Without NodeClaims, the inventories are the only sign of which nodes are running.
     state = RUNNING if "NodeClaim" in archive.missing_kinds else NOT_RECORDED
     tracked = [
@@ -113,12 +114,7 @@ def known_nodes(archive: Archive, now: datetime) -> Iterator[NodeAge]:
     by_name = {age.node.node_claim: age for age in tracked}
     sources = (
         (_from_record(record) for record in archive.records if record.outcome.ends_node),
-        (
-            _from_claim(
-                claim, by_name.get(claim.name), now, governed=governed.get(claim.pool, False)
-            )
-            for claim in archive.fleet.claims.values()
-        ),
+        (_from_claim(c, by_name.get(c.name), now, governed=c.pool in governed) for c in claims),
         tracked,
         (_from_attempt(r, now) for r in reversed(archive.records) if not r.outcome.ends_node),
     )
@@ -159,13 +155,12 @@ def _from_record(record: RotationRecord) -> NodeAge:
 
 
 def _from_claim(claim: Claim, tracked: NodeAge | None, now: datetime, *, governed: bool) -> NodeAge:
+    facts = tracked.node if tracked else NodeFacts(claim.name, instance_type=claim.instance_type)
     node = replace(
-        NodeFacts(claim.name, instance_type=claim.instance_type)
-        if tracked is None
-        else tracked.node,
+        facts,
         uid=claim.uid,
         name=claim.node_name,
-        image_id=claim.revision.image or (tracked.node.image_id if tracked else ""),
+        image_id=claim.revision.image or facts.image_id,
         created_at=claim.created,
         expires_at=known(deadline(claim)),
     )

@@ -111,12 +111,9 @@ def select_history(
             "Only rotations record their workloads. The history does not show the Pods that Karpenter"
             " moved by expiry, consolidation or drift."
         )
-        similar = similar_workloads(archive, filters.workload)
-        notes = [
-            unlisted,
-            *([f"No record has that workload. {similar}"] if similar else []),
-            *notes,
-        ]
+        if similar := similar_workloads(archive, filters.workload):
+            notes = [f"No record has that workload. {similar}", *notes]
+        notes = [unlisted, *notes]
     return History(
         archive,
         period,

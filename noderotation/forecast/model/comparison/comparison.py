@@ -266,7 +266,7 @@ def _measure(pools: Iterable[str], course: _Course, hours: WorkingHours) -> Side
         return Measures(
             drained=len(some),
             expired=sum(drain.life.missed for drain in some),
-            without_new_node=sum(not drain.has_new_node_first for drain in some),
+            without_new_node=sum(not drain.life.has_new_node_first for drain in some),
             in_working_hours=sum(drain.life in by_day for drain in some),
             most_at_once=most,
             most_at_once_at=most_at,

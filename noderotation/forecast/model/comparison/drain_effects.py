@@ -82,6 +82,6 @@ def extra_node_time(
         begin = max(start, counted_until)
         stop = min(end or until, until)
         if begin < stop:
-            total = total + (stop - begin)
+            total += stop - begin
             counted_until = stop
     return total

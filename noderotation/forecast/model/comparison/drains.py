@@ -25,11 +25,6 @@ class Drain(NamedTuple):
     grace: timedelta | None
 
     @property
-    def has_new_node_first(self) -> bool:
-        """Whether the new node is Ready before the drain begins."""
-        return self.life.has_new_node_first
-
-    @property
     def awaits_jobs(self) -> bool:
         """Whether the drain begins only when the Pods that ``spec.jobs`` waits for have finished."""
         rotation = self.life.rotation

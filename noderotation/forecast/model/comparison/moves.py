@@ -208,11 +208,9 @@ def _move(replica: Replica, drain: Drain, evicted: datetime | None) -> PodMove:
             is_forced = True
     if evicted is None:
         return PodMove(replica, drain, "stuck")
-    back = (
-        add_clamped(max(evicted, drain.capacity_at), replica.start_time)
-        if pod.controller_kind
-        else None
-    )
+    back = None
+    if pod.controller_kind:
+        back = add_clamped(max(evicted, drain.capacity_at), replica.start_time)
     return PodMove(replica, drain, "forced" if is_forced else "evicted", evicted, back)
 
 

@@ -281,10 +281,13 @@ def dormant_risks(fleet: Fleet, workload: Workload, comparison: Comparison) -> I
         if not comparison.protections[workload].rolls:
             found += _eviction_risks(replica, is_planned=False)
             if len(replicas) == 1 and replica.pod.controller_kind == "ReplicaSet":
-                best = fleet.possible_protection(replica.pod, is_single=True)
-                hint = drain_hint(fleet, best, is_single=True)
-                found.append((SINGLE_REPLICA, f"is the only Ready replica{hint}"))
+                found.append((SINGLE_REPLICA, _describe_only_replica(fleet, replica.pod)))
         yield from (PodRisk(code, replica.pod, replica.claim, text) for code, text in found)
+
+
+def _describe_only_replica(fleet: Fleet, pod: Pod) -> str:
+    best = fleet.possible_protection(pod, is_single=True)
+    return f"is the only Ready replica{drain_hint(fleet, best, is_single=True)}"
 
 
 def _movable_pods(lives: Iterable[SimulatedNode]) -> Iterator[tuple[Pod, MovingWorkload, Claim]]:
@@ -346,10 +349,7 @@ def _outage_risks(
         protection = comparison.protections[workload]
         if not (protection.rolls or protection.keeps_last):
             if outage.replicas == 1 and claim.pool not in planned:
-                hint = drain_hint(
-                    fleet, fleet.possible_protection(pod, is_single=True), is_single=True
-                )
-                yield PodRisk(SINGLE_REPLICA, pod, claim, f"is the only Ready replica{hint}")
+                yield PodRisk(SINGLE_REPLICA, pod, claim, _describe_only_replica(fleet, pod))
         elif move.how == "evicted" and outage.start - move.drain.start >= protection.timeout:
             timeout = format_human_duration(protection.timeout)
             detail = f"is evicted after the graceful drain's timeout of {timeout}"
@@ -434,12 +434,10 @@ def is_let_finish(policy: Policy | None, move: PodMove, now: datetime) -> bool:
 
 
 def _may_interrupt(fleet: Fleet, plan: Plan, policy: Policy | None, move: PodMove) -> bool:
-    if move.left is None or is_let_finish(policy, move, plan.now):
-        return False
-    if cannot_start(move.replica.pod, plan.now):
+    pod = move.replica.pod
+    if move.left is None or cannot_start(pod, plan.now) or is_let_finish(policy, move, plan.now):
         return False
     # Only a limit or the user's own estimate shows that the Pod finishes in time. A guess does not.
-    pod = move.replica.pod
     rest = plan.assumed.job_time
     is_known = rest is not None or latest_end(fleet, pod) is not None
     return not is_known or expected_end(fleet, pod, plan.now, rest) > move.left

@@ -84,7 +84,8 @@ class Evictions:
             until = moves_from = now
             if blocker := do_not_disrupt_blocker(pod, now):
                 blocker = f"{pod.key} ({blocker})"
-                until = _protection_end(pod, now)
+                period = protection_period(pod)
+                until = NEVER if period is None else add_clamped(known(pod.started) or now, period)
                 moves_from = until
             unprotected = replace(pod, do_not_disrupt=None) if pod.do_not_disrupt else pod
             refusals = describe_blocking_pods((unprotected,), pdbs, now) if pdbs else ()
@@ -183,9 +184,3 @@ class Evictions:
 def _forced_end(claim: Claim, start: datetime) -> datetime:
     grace = duration_or_none(claim.termination_grace_period)
     return NEVER if grace is None else add_clamped(start, grace)
-
-
-def _protection_end(pod: Pod, now: datetime) -> datetime:
-    period = protection_period(pod)
-    started = known(pod.started) or now
-    return NEVER if period is None else add_clamped(started, period)

@@ -42,19 +42,13 @@ def expected_end(fleet: Fleet, pod: Pod, now: datetime, rest: timedelta | None) 
     runs until its timed ``do-not-disrupt`` ends, or else for as long again as it has already run. The result
     is NEVER for a Pod that looks like a service, because the end would recede with each new forecast.
     """
-    if rest is None and seems_endless(fleet, pod, now):
-        return NEVER
+    # A service has no time limit, and has run for as long as a streaming worker does.
+    if rest is None and latest_end(fleet, pod) is None:
+        age = now - pod.started
+        endless_age = _ENDLESS_JOB_AGE if pod.controller_kind == "Job" else _ENDLESS_POD_AGE
+        if age >= endless_age and age >= (protection_period(pod) or ZERO):
+            return NEVER
     return _finite_end(fleet, pod, now, rest)
-
-
-def seems_endless(fleet: Fleet, pod: Pod, now: datetime) -> bool:
-    """Return whether the Pod has no time limit, and has run for as long as a streaming worker does."""
-    if latest_end(fleet, pod) is not None:
-        return False
-    age = now - pod.started
-    if age < (protection_period(pod) or ZERO):
-        return False
-    return age >= (_ENDLESS_JOB_AGE if pod.controller_kind == "Job" else _ENDLESS_POD_AGE)
 
 
 def may_be_endless(pod: Pod, now: datetime) -> bool:

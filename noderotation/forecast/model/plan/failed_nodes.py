@@ -178,17 +178,13 @@ def _recorded_failures(pool: Pool, claim: Claim) -> tuple[list[Failure], int]:
     # A retry changes the state, and keeps the count.
     rollbacks = claim.retry_count if isinstance(claim.retry_count, int) else 0
     if rollbacks or claim.state is ClaimState.FAILED:
-        failures.append(_with_kept_node(_last_rollback(pool, claim), pool, claim))
+        failure = _last_rollback(pool, claim)
+        # A release can be the reason why the node stays protected.
+        if kept := next((e for e in kept_after_releases(pool) if e.claim == claim.name), None):
+            failure = failure._replace(cause=f"{describe_kept_node(kept)} {failure.cause}")
+        failures.append(failure)
         count += max(rollbacks, 1)
     return failures, count
-
-
-def _with_kept_node(failure: Failure, pool: Pool, claim: Claim) -> Failure:
-    """Return the failure with the reason why its node stays protected, if a release is that reason."""
-    for entry in kept_after_releases(pool):
-        if entry.claim == claim.name:
-            return failure._replace(cause=f"{describe_kept_node(entry)} {failure.cause}")
-    return failure
 
 
 def _last_rollback(pool: Pool, claim: Claim) -> Failure:

@@ -93,10 +93,9 @@ def find_obstacles(
     rules = policy or DEFAULT_POLICY
     for node in nodes:
         pods = [pod.key for pod in fleet.pods_on(node.claim.node_name)]
-        if node.skip_cause is not None and not node.drift:
-            yield _skip_obstacle(node, node.skip_cause, pods)
-        elif node.load.missing_failover is not None and not node.drift:
-            yield _skip_obstacle(node, node.load.missing_failover, pods)
+        cause = node.skip_cause or node.load.missing_failover
+        if cause is not None and not node.drift:
+            yield _skip_obstacle(node, cause, pods)
         # A protection that ends before the node is due delays nothing, but a Job can run late.
         hazards = [
             each.hazard

@@ -77,7 +77,8 @@ def find_remedies(
     groups = linked_groups(states) if late else []
     allowance = _MAX_NODES_IN_TOTAL
     for policy, targets in late.items():
-        affected = _linked_to(groups, [s for s in states if s.governance.policy == policy])
+        linked = (group for group in groups if any(s.governance.policy == policy for s in group))
+        affected = [state for group in linked for state in group]
         size = sum(len(results[state.obs.pool.name]) for state in affected)
         if size > min(_MAX_NODES_PER_POLICY, allowance):
             for state in targets:
@@ -114,13 +115,6 @@ def with_policy(state: InitialPoolState, policy: Policy) -> InitialPoolState:
     """Return the NodePool under a policy that differs from its current one only in timing."""
     policy = replace(policy, drift_since=state.obs.pool.drift_since)
     return replace(state, governance=replace(state.governance, policy=policy))
-
-
-def _linked_to(
-    groups: Iterable[Sequence[InitialPoolState]], states: Iterable[InitialPoolState]
-) -> list[InitialPoolState]:
-    names = {state.obs.pool.name for state in states}
-    return [s for group in groups if any(s.obs.pool.name in names for s in group) for s in group]
 
 
 def _test_policy(

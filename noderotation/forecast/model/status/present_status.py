@@ -37,8 +37,7 @@ def present_status_of(
     fleet: Fleet, status: PoolStatusReport, lives: Sequence[SimulatedNode], now: datetime
 ) -> Present:
     """Return what ``noderotation status`` begins with. ``lives`` are the NodePool's simulated nodes."""
-    view = View(fleet.observation(fleet.node_pools[status.pool], now), fleet)
-    present = _present_in(fleet, view)
+    present = _present_in(fleet, fleet.node_pools[status.pool], now)
     if status.policy is None:
         return present
     obstacles = [
@@ -62,11 +61,12 @@ def expires_soon(life: SimulatedNode, now: datetime) -> bool:
 
 def describe_down(fleet: Fleet, pool: Pool, now: datetime) -> str:
     """Return a sentence that names what the NodePool's rotations have left down, or "" if nothing is."""
-    present = _present_in(fleet, View(fleet.observation(pool, now), fleet))
+    present = _present_in(fleet, pool, now)
     return next(present.describe_workloads()) if present.titles(Condition.DOWN) else ""
 
 
-def _present_in(fleet: Fleet, view: View) -> Present:
+def _present_in(fleet: Fleet, pool: Pool, now: datetime) -> Present:
+    view = View(fleet.observation(pool, now), fleet)
     workloads = affected_workloads(view)
     present = present_of(view, workloads, _MAX_WORKLOADS)
     # In an input without Pods, every workload would look down. The call above has asked for the Pods.
