@@ -18,6 +18,7 @@ from hooks.history.gaps import declared_gaps
 from hooks.history.model import Interval, NodeInventory, Outcome
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.policy.windows import Occurrence, merge_periods
 from noderotation.forecast.history.archive import Archive
 from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
 from noderotation.forecast.history.period import EPOCH, Period, format_age
@@ -272,9 +273,9 @@ def _describe_gaps(cause: str, gaps: Sequence[PoolGap], pools: str, period: Peri
             f"noderotation has not updated the history of NodePool {idle.pool} since at least"
             f" {period.moment(idle.since)}. Either nothing changed, or noderotation was down."
         )
-    spans = _merged(gaps)
-    longest = max(spans, key=lambda span: span[1] - span[0])
-    when = period.between(*longest)
+    spans = merge_periods(Occurrence(gap.since, gap.until) for gap in gaps)
+    longest = max(spans, key=lambda span: span.end - span.start)
+    when = period.between(longest.start, longest.end)
     if len(spans) > 1:
         when = f"in {len(spans)} periods, the longest {when}"
     if cause == model.NOT_OBSERVED:
@@ -379,17 +380,6 @@ def _cut(gaps: Iterable[PoolGap], period: Period) -> tuple[PoolGap, ...]:
 
 def _longest(gaps: Iterable[PoolGap]) -> timedelta:
     return max(gap.until - gap.since for gap in gaps)
-
-
-def _merged(gaps: Iterable[PoolGap]) -> list[tuple[datetime, datetime]]:
-    """Return the periods that any of the gaps cover."""
-    spans: list[tuple[datetime, datetime]] = []
-    for since, until in sorted((gap.since, gap.until) for gap in gaps):
-        if spans and since <= spans[-1][1]:
-            spans[-1] = spans[-1][0], max(spans[-1][1], until)
-        else:
-            spans.append((since, until))
-    return spans
 
 
 def _name_pools(gaps: Iterable[PoolGap]) -> str:
