@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.windows import next_opening
 from noderotation.forecast.model.engine.attempts import TICK
 from noderotation.forecast.model.engine.event_queue import ForecastTooLarge
@@ -30,14 +31,14 @@ def mark_later_expiries(
     until = now + assumed.span
     doubtful = {}
     for state in states:
-        policy = state.governance.policy
-        opens = None if policy is None else next_opening(policy.windows, until)
         for node in results[state.obs.pool.name]:
             if node.generation or node.turn or node.deadline is None or node.claim.deleting:
                 continue
             node.later_cause = node.skip_cause
             is_near = node.skip_cause is None and node.deadline - until < _LONGEST_EXTENSION
-            if is_near and (node.due or (opens or node.deadline) >= node.deadline):
+            if is_near and (
+                node.due or _has_no_window(state.governance.policy, until, node.deadline)
+            ):
                 doubtful[node.claim.name] = node
     if not doubtful:
         return
@@ -47,3 +48,7 @@ def mark_later_expiries(
             for node in nodes:
                 if node.missed and node.claim.name in doubtful:
                     doubtful[node.claim.name].later_cause = node.cause
+
+
+def _has_no_window(policy: Policy | None, after: datetime, before: datetime) -> bool:
+    return policy is None or (next_opening(policy.windows, after) or before) >= before
