@@ -25,8 +25,7 @@ def advance_deregistration(rotation: GovernedRotation) -> tuple[tuple[Write, ...
     claim = rotation.claim
     now = rotation.now
     objection = rotation.objection
-    node = rotation.view.node_named(claim.node_name)
-    is_out = node is not None and node.excluded_by_us
+    is_out = rotation.view.shown_node(claim.node_name).excluded_by_us
     is_last_obstacle = objection is not None and objection.reason is Reason.DEREGISTERING
     if not is_out and not is_last_obstacle:
         return (), None
@@ -71,8 +70,8 @@ def deregister_during_move(rotation: GovernedRotation) -> tuple[Write, ...]:
 def return_needed_node(rotation: GovernedRotation) -> tuple[Write, ...]:
     """Return the writes that put the old Node back for the rest of a move, if a Service needs it."""
     claim = rotation.claim
-    node = rotation.view.node_named(claim.node_name)
-    if node is None or not node.excluded_by_us:
+    node = rotation.view.shown_node(claim.node_name)
+    if not node.excluded_by_us:
         return ()
     why = why_node_is_needed(rotation.reader, node)
     if not why:

@@ -32,19 +32,20 @@ def unprotect(view: View) -> tuple[UnprotectNode, ...]:
     # Cover every Node that has the rotation's `surge-for` label. Also cover the old node, the new node and
     # the placeholder Pod's Node without that label: the Go controller that preceded noderotation did not
     # set the label, and may have started the rotation.
-    nodes = [node.name for node in view.obs.all_nodes if node.marked and marked_for(node, anchor)]
+    nodes = [node.name for node in view.obs.all_nodes if marked_for(node, anchor)]
     claim = view.claim
     if claim is not None:
         successor = view.claim_named(claim.surge_claim)
         if successor is None and claim.surge_claim:
             successor = view.reader.claim(claim.surge_claim)
-        nodes += [c.node_name for c in (claim, successor) if c is not None and c.node_name]
-    if view.pod is not None and view.pod.node_name:
+        nodes += [c.node_name for c in (claim, successor) if c is not None]
+    if view.pod is not None:
         nodes.append(view.pod.node_name)
     returns = view.pool.returns
     return tuple(
         UnprotectNode(node, anchor, keep=returns.keeps(node, anchor) and not view.pool.deleting)
         for node in dict.fromkeys(nodes)
+        if node
     )
 
 
@@ -57,10 +58,8 @@ def protect(
     off the Node, which the update stores in the Node's ``avoid`` label.
     """
     claim = rotation.claim.name
-    related = rotation.view.node_named(node)
-    if not node or (
-        related is not None and protect_change(related, claim, cordon=cordon, avoid=avoid) is None
-    ):
+    shown = rotation.view.shown_node(node)
+    if not node or protect_change(shown, claim, cordon=cordon, avoid=avoid) is None:
         return ()
     return (ProtectNode(node, claim, cordon=cordon, avoid=avoid),)
 
@@ -112,7 +111,7 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
     view = rotation.view
     claim = rotation.claim
     host = successor_node(rotation)
-    owner = None if host is None else view.claim_of(host)
+    owner = rotation.host_claim
     if host is None or owner is None:
         return None
     cause: AvoidReason | None = AvoidReason.DUE
@@ -142,12 +141,11 @@ def record_successor(rotation: Rotation) -> dict[str, str | None]:
 
     The result is empty if the new NodeClaim is not known yet or is already recorded.
     """
-    host = successor_node(rotation)
-    owner = rotation.view.claim_of(host) if host is not None else None
     claim = rotation.claim
-    if owner is None or owner.name in {claim.name, claim.surge_claim}:
+    successor = rotation.successor
+    if successor_node(rotation) is None or successor in {None, claim.name, claim.surge_claim}:
         return {}
-    return {names.SURGE_CLAIM: owner.name}
+    return {names.SURGE_CLAIM: successor}
 
 
 def record_freeze(rotation: Rotation) -> Changes:

@@ -54,8 +54,7 @@ def failure_of_nodes(
     # A move that loses its successor just stops. And any node can fail, so only the first one counts.
     moving = {claim.name for claim, _ in moves_in_progress(view)}
     for record in (e for e in rotations if e.tests_revision and e.claim not in moving):
-        known = view.node_named(record.successor)
-        is_known_ready = known is not None and known.ready and not review.judged
+        is_known_ready = view.shown_node(record.successor).ready and not review.judged
         if not is_known_ready and _is_not_ready(view, record.successor, trial):
             return Halt(
                 1, now, _trial_of(record), Failure.NOT_READY, record.workloads, record.claim
