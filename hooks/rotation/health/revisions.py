@@ -8,7 +8,7 @@ a new node in what no hash covers, such as its security groups, subnets or Kuber
 
 from collections.abc import Iterable
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Final
 
 from hooks.rotation.health.controllers import ready_pods_to_move, runs_rotations
@@ -20,7 +20,6 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, is_ready_node
 from hooks.rotation.model.records import Revision
-from hooks.rotation.model.verdicts import Verdict
 
 _NODES_TO_READ: Final = 4
 """How many of the oldest nodes, and how many of the newest, are read in search of a proof."""
@@ -58,18 +57,28 @@ def proven_at(
         (c for c in claims if c.revision.is_like(revision) and c.is_current),
         key=lambda claim: (claim.name != first, claim.created, claim.name),
     )
-    earliest = None
+    earliest = NEVER
     for claim in (*nodes[:_NODES_TO_READ], *nodes[_NODES_TO_READ:][-_NODES_TO_READ:]):
         pods = reader.pods_on(claim.node_name) if is_ready_node(reader, claim.node_name) else ()
         for pod in ready_pods_to_move(pods):
             if not counts_own_pods and runs_rotations(pod):
                 continue
             verdict = judge(pod, now, Terms(safety.recovery_timeout))
-            if (at := _soak_end_on(claim, verdict, safety.canary_soak)) < NEVER:
-                earliest = min(at, earliest or at)
-        if earliest is not None and earliest <= now:
+            # No single Pod of a CI or batch node may last as long as the soak, so the node's age counts.
+            if pod.runs_to_completion or pod.ready_since == ALWAYS:
+                verdict = replace(verdict, since=claim.created)
+            earliest = min(earliest, soak_end((verdict,), safety.canary_soak))
+        if earliest <= now:
             break
-    return earliest
+    return earliest if earliest < NEVER else None
+
+
+def is_proven(
+    reader: Reader, claims: Iterable[Claim], revision: Revision | None, safety: Safety, at: datetime
+) -> bool:
+    """Return whether the revision is proven by the time ``at``."""
+    proof = proven_at(reader, claims, revision, safety, at)
+    return proof is not None and proof <= at
 
 
 def claim_of_node(reader: Reader, node: Node | None) -> Claim | None:
@@ -81,10 +90,3 @@ def revision_of(reader: Reader, node: Node | None) -> Revision | None:
     """Return the revision of the Node's NodeClaim, or None if the Node or its NodeClaim does not exist."""
     owner = claim_of_node(reader, node)
     return None if owner is None else owner.revision
-
-
-def _soak_end_on(claim: Claim, verdict: Verdict, soak: timedelta) -> datetime:
-    # No single Pod of a CI or batch node may last as long as the soak, so the node's age counts for those.
-    if verdict.pod.runs_to_completion or verdict.pod.ready_since == ALWAYS:
-        verdict = replace(verdict, since=claim.created)
-    return soak_end((verdict,), soak)

@@ -179,18 +179,16 @@ def step_back(rotation: GovernedRotation) -> Decision:
 
     This resets the old NodeClaim's ``state`` annotation from ``draining`` to ``pending``.
     """
+    refusal = rotation.delete_refusal or Reason.STATE_CHANGED
     if rotation.claim.move is not None:
         # The move continues, and ends in its own way if the refusal lasts.
-        resumed = rotation.view.stop(rotation.delete_refusal or Reason.STATE_CHANGED)
         patch = rotation.patch({names.STATE: ClaimState.MOVING})
-        return replace(resumed, step=Step.STEP_BACK, writes=(patch,))
+        return replace(rotation.view.stop(refusal), step=Step.STEP_BACK, writes=(patch,))
     # delete_guard has refused the deletion. The NodeClaim has not been deleted, so no Pod has been evicted
     # and the rotation can safely wait again.
     return Decision(
         Step.STEP_BACK,
-        rotation.abort_reason
-        if rotation.aborted
-        else rotation.delete_refusal or Reason.STATE_CHANGED,
+        rotation.abort_reason if rotation.aborted else refusal,
         claim=rotation.claim.name,
         writes=(rotation.patch({names.STATE: ClaimState.PENDING}),),
         annotations=clear_delete_decision(rotation.lane),
@@ -204,11 +202,11 @@ def withdraw_fallback(rotation: GovernedRotation) -> Decision:
 
     For example, the maintenance window closed before noderotation deleted the old NodeClaim.
     """
-    marked_draining = rotation.is_state(ClaimState.DRAINING)
-    reset: Write = (
-        rotation.patch({names.STATE: None}) if marked_draining else rotation.claim_precondition()
-    )
-    refusal = rotation.delete_refusal if marked_draining else None
+    reset = rotation.claim_precondition()
+    refusal = None
+    if rotation.is_state(ClaimState.DRAINING):
+        reset = rotation.patch({names.STATE: None})
+        refusal = rotation.delete_refusal
     return Decision(
         Step.WITHDRAW_FALLBACK,
         Reason.FALLBACK_WITHDRAWN,

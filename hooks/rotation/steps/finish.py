@@ -4,6 +4,8 @@ A rotation cannot continue if someone else deletes the old NodeClaim or the Node
 RotationPolicy applies any more. The steps remove the annotations and labels that the rotation set.
 """
 
+from dataclasses import replace
+
 from hooks import names
 from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
 from hooks.rotation.cleanup.unused_nodes import unused_node_deletions
@@ -54,16 +56,15 @@ def completed(view: View) -> Decision:
     announce = events.completed_event(view)
     report = LogLine("rotation complete", _duration_fields(view, announce), once=announce.name)
     policy = view.governance.policy
-    move = view.lane.to_verify
     # The successor stays protected during the verification. Its markers are removed as orphans afterwards.
-    kept = move.successor if move and policy else None
+    kept = view.lane.record.successor if policy else None
     released = (write for write in unprotect(view) if write.node != kept)
     return Decision(
         Step.COMPLETED,
         Reason.ROTATION_COMPLETED,
         claim=view.lane.anchor,
         writes=(*released, announce),
-        annotations=record_rotation_success(view.lane, view.governance.policy, view.now),
+        annotations=record_rotation_success(view.lane, policy, view.now),
         reports=(report,),
         events=_fallback_events(view),
     )
@@ -156,24 +157,21 @@ def governance_lost(rotation: Rotation) -> Decision:
     # applies.
     in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
     needs_reset = in_flight or claim.has_begun_move or (claim.state is None and has_leftovers)
-    end_attempt = rotation.patch(record_attempt_end(None, rotation.now)) if needs_reset else None
     reason = NOT_GOVERNED[view.governance.kind]
-    event = events.governance_lost_event(view, claim, reason)
+    writes = (rotation.claim_precondition(), *undo, *cleanup, *unprotect(view))
+    report = LogLine("governance lost", (("why", reason.value),), on_change=True, warning=True)
     # Create the Event first, because the patch removes the timestamp that the Event's name is based on.
-    final_writes = tuple(write for write in (event, end_attempt) if write is not None)
-    report = LogLine(
-        "governance lost",
-        (("why", reason.value),),
-        once=None if event is None else event.name,
-        on_change=True,
-        warning=True,
-    )
+    if event := events.governance_lost_event(view, claim, reason):
+        writes += (event,)
+        report = replace(report, once=event.name)
+    if needs_reset:
+        writes += (rotation.patch(record_attempt_end(None, rotation.now)),)
     return Decision(
         Step.GOVERNANCE_LOST,
         Reason.GOVERNANCE_LOST,
         detail=reason.value,
         claim=claim.name,
-        writes=(rotation.claim_precondition(), *undo, *cleanup, *unprotect(view), *final_writes),
+        writes=writes,
         annotations=clear_rotation(rotation.lane),
         reports=(report,),
     )
@@ -190,11 +188,8 @@ def _outcome_changed(view: View) -> Reason | None:
     current = view.reader.pool(view.pool.name)
     if current is None:
         return Reason.POOL_GONE
-    return (
-        None
-        if _rotation_state(current.lane(view.lane.number)) == _rotation_state(view.lane)
-        else Reason.OUTCOME_CHANGED
-    )
+    is_same = _rotation_state(current.lane(view.lane.number)) == _rotation_state(view.lane)
+    return None if is_same else Reason.OUTCOME_CHANGED
 
 
 def _rotation_state(lane: Lane) -> tuple[str | None, str | None, bool, Mode]:

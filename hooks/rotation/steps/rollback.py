@@ -24,11 +24,11 @@ from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, st
 from hooks.rotation.reports.slow_surge import advise_on_rejection
 from hooks.rotation.state.annotations import (
     Changes,
+    begin_verification,
     clear_rotation,
     record_attempt_end,
 )
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.departures import verify_departures
 from hooks.rotation.steps.placeholder import (
     placeholder_creation_deadline,
     placeholder_rejection,
@@ -190,7 +190,7 @@ def retry(rotation: GovernedRotation) -> Decision:
         writes=(rotation.claim_precondition(), *unreported[:1], rotation.patch(changes)),
         placeholder=rotation.view.kept_placeholder,
         resync_after=SHORT_RESYNC_DELAY,
-        reports=(*unreported[1:], candidate_selected_line(rotation, start_event)),
+        reports=(*unreported[1:], candidate_selected_line(rotation, start_event.name)),
         events=(start_event,),
     )
 
@@ -262,7 +262,7 @@ def fail_attempt(
             rotation.patch(changes),
             event,
         ),
-        annotations=clear_rotation(rotation.lane) | failed_at | verify_departures(rotation),
+        annotations=clear_rotation(rotation.lane) | failed_at | _verify_departures(rotation),
         reports=(_failure_line(rotation, event, text, retry_count, rotation.now),),
     )
 
@@ -313,9 +313,24 @@ def postpone_attempt(
             event,
             end_attempt,
         ),
-        annotations=clear_rotation(rotation.lane) | verify_departures(rotation),
+        annotations=clear_rotation(rotation.lane) | _verify_departures(rotation),
         reports=(LogLine("attempt postponed", (("why", text),), once=event.name),),
     )
+
+
+def _verify_departures(rotation: GovernedRotation) -> Changes:
+    """Return the annotation that awaits the Pods which left during the attempt, as after a drain.
+
+    Otherwise each attempt's cordon could cost another node's Pods, and nothing would notice their failure.
+    """
+    # A move has watched these Pods itself.
+    if rotation.claim.has_begun_move:
+        return {}
+    # A slow API server must not delay the rollback.
+    with suppress(ReadError):
+        if rotation.read_departures(rotation.brief_reader):
+            return begin_verification(rotation.lane, rotation.now)
+    return {}
 
 
 def _record_wait(rotation: GovernedRotation) -> Changes:
@@ -330,8 +345,8 @@ def _record_wait(rotation: GovernedRotation) -> Changes:
 
 def _record_cause(rotation: GovernedRotation) -> Changes:
     """Return the annotation that keeps the cause of a timeout, which may go with the placeholder Pod."""
-    cause = "" if rotation.claim.failure_cause else _cause_of_timeout(rotation)
-    return {names.FAILURE_CAUSE: cause} if cause else {}
+    cause = _cause_of_timeout(rotation)
+    return {} if cause == rotation.claim.failure_cause else {names.FAILURE_CAUSE: cause}
 
 
 def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
@@ -359,16 +374,12 @@ def _explain_missing_failover(rotation: GovernedRotation) -> str:
     )
 
 
-def _is_opted_out(rotation: GovernedRotation) -> bool:
+def _explain_timeout(rotation: GovernedRotation, cause: str) -> str:
+    """Return the message for an attempt that has timed out."""
     node = None
     with suppress(ReadError):
         node = rotation.brief_reader.node(rotation.claim.node_name)
-    return node is not None and node.opted_out
-
-
-def _explain_timeout(rotation: GovernedRotation, cause: str) -> str:
-    """Return the message for an attempt that has timed out."""
-    if _is_opted_out(rotation):
+    if node is not None and node.opted_out:
         return (
             f"The rotation was rolled back, because a user has set {names.DO_NOT_DISRUPT} on Node"
             f" {rotation.claim.node_name}. Remove that annotation to have the node rotated"
@@ -467,12 +478,8 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     if count < 1:
         # The cleanup of orphaned annotations marked the NodeClaim failed, which is not a failed attempt.
         return ()
-    why = (
-        "The attempt was rolled back, and noderotation will try again later. Check the"
-        " NodeClaim's earlier Events for the cause"
-    )
-    if claim.failure_cause:
-        why = f"The attempt was rolled back, and noderotation will try again later. {claim.failure_cause}"
+    cause = claim.failure_cause or "Check the NodeClaim's earlier Events for the cause"
+    why = f"The attempt was rolled back, and noderotation will try again later. {cause}"
     if claim.pre_pull is not None:
         why = _explain_failed_pull(claim.pre_pull.detail)
     announce = events.failed_event(rotation.view, claim, count, why)

@@ -21,6 +21,7 @@ from hooks.rotation.model.decision import (
 )
 from hooks.rotation.model.durations import (
     NEVER,
+    SECOND,
     add_clamped,
     elapsed,
     format_go_duration,
@@ -107,7 +108,8 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         detail = view.pool.hold.message
     reason, detail = explain_slow_surge(rotation, reason, detail, started_at)
     resync_times = (
-        _after_timeout(rotation, started_at),
+        # An attempt times out only when it is strictly older than its limit, so add one second.
+        add_clamped(started_at, rotation.time_limit + SECOND),
         placeholder_creation_deadline(rotation),
         larger_node_deadline(rotation),
         spread_deadline(rotation),
@@ -118,7 +120,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         now + _poll_delay(rotation, reason, started_at) if detail else None,
         warning_starts_at(rotation, reason, started_at),
     )
-    start_events, lines = _report_start(rotation, started_at)
+    start_events, lines = _report_start(rotation)
     delay_lines, warnings = report_surge_wait(rotation, reason, detail, started_at)
     creation_pending = (
         view.pod is None and placeholder.placeholder is None and not view.is_paused and not detail
@@ -193,20 +195,18 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
 
     A later sync performs the deletion.
     """
+    changes: Changes = {}
     if rotation.will_move_pods:
         # A permission may have been withdrawn since the last check. The next sync acts on the result.
         checked = check_permissions(rotation.view, rotation.reader, rotation.host_name)
         if checked:
             return replace(rotation.view.stop(Reason.STATE_CHANGED), annotations=checked)
-    started_at = rotation.started_at
-    change = record_successor(rotation)
+        changes[names.MOVES_FIRST] = names.TRUE
+    writes = rotation.patches(record_successor(rotation)) + protect_successor(rotation)
     # Reserve the workloads again, because Pods may have arrived between the start and the cordon.
-    reserved = reserve_workloads(
-        rotation.lane,
-        workloads_on(
-            rotation.reader, rotation.claim.node_name, rotation.policy.unavailable_percent
-        ),
-    )
+    percent = rotation.policy.unavailable_percent
+    workloads = workloads_on(rotation.reader, rotation.claim.node_name, percent)
+    changes |= reserve_workloads(rotation.lane, workloads)
     # Count the Ready Pods again too. The successor is known now, which decides whether this is a canary.
     # The request's copy of the successor may still lack its Node's name and its image, so use the one that
     # the checks have just read.
@@ -225,22 +225,17 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         rotation.departures,
     )
     if move is not None or names.MOVING in rotation.lane.leftovers:
-        reserved[names.MOVING] = annotation_or_removal(move)
-    if rotation.will_move_pods:
-        reserved[names.MOVES_FIRST] = names.TRUE
-    warnings: tuple[Write, ...] = ()
+        changes[names.MOVING] = annotation_or_removal(move)
     if rotation.policy.move_first and rotation.pool.move_problem:
-        warnings = (surge_instead_event(rotation, rotation.pool.move_problem),)
-    start_events, lines = (
-        _report_start(rotation, started_at) if started_at is not None else ((), ())
-    )
+        writes += (surge_instead_event(rotation, rotation.pool.move_problem),)
+    start_events, lines = _report_start(rotation)
     return Decision(
         Step.DECIDE_DELETE,
         Reason.SURGE_READY,
         claim=rotation.claim.name,
-        writes=rotation.patches(change) + protect_successor(rotation) + warnings,
+        writes=writes,
         # The NodeClaim is deleted only once a sync request shows that this decision has been persisted.
-        annotations=record_delete_decision(rotation.lane, started_at, rotation.now) | reserved,
+        annotations=record_delete_decision(rotation.lane, rotation.started_at, view.now) | changes,
         placeholder=rotation.view.kept_placeholder,
         reports=lines,
         events=(*start_events, *shortfall_events(rotation), *spread_events(rotation)),
@@ -317,12 +312,10 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
     return rotation.patches(changes)
 
 
-def candidate_selected_line(
-    rotation: GovernedRotation, start_event: EmitEvent | None = None
-) -> LogLine:
+def candidate_selected_line(rotation: GovernedRotation, once: str | None = None) -> LogLine:
     """Return the "candidate selected" log line, which reports the NodeClaim chosen for rotation.
 
-    If ``start_event`` is given, the line is logged only by the sync that creates that Event.
+    If ``once`` names an Event, the line is logged only by the sync that creates that Event.
     """
     due = deadline(rotation.claim)
     fields: list[tuple[str, LogValue]] = [
@@ -331,14 +324,11 @@ def candidate_selected_line(
     ]
     if due < NEVER:
         fields.append(("deadline", format_timestamp(due)))
-    once = None if start_event is None else start_event.name
     return LogLine("candidate selected", tuple(fields), once=once)
 
 
-def _report_start(
-    rotation: GovernedRotation, at: datetime
-) -> tuple[tuple[EmitEvent, ...], tuple[LogLine, ...]]:
-    """Return the Event and the log line that announce that a rotation attempt started at the time ``at``.
+def _report_start(rotation: GovernedRotation) -> tuple[tuple[EmitEvent, ...], tuple[LogLine, ...]]:
+    """Return the Event and the log line that announce that a rotation attempt has started.
 
     Both tuples are empty once the attempt is well under way, for example when the new node is known.
     """
@@ -347,12 +337,7 @@ def _report_start(
     under_way = claim.state is not None and (claim.surge_claim is not None or started_earlier)
     # An earlier sync may have crashed before it emitted the Event, so later syncs return the Event again.
     # They stop once the new node is recorded on the old NodeClaim, or after EVENT_REPEAT_PERIOD.
-    if under_way or rotation.now - at > EVENT_REPEAT_PERIOD:
+    if under_way or rotation.now - rotation.began > EVENT_REPEAT_PERIOD:
         return (), ()
-    start_event = started_event(rotation.view, claim, at)
-    return (start_event,), (candidate_selected_line(rotation, start_event),)
-
-
-def _after_timeout(rotation: GovernedRotation, started_at: datetime) -> datetime:
-    # An attempt times out only when it is strictly older than its limit, so add one second.
-    return add_clamped(started_at, rotation.time_limit + timedelta(seconds=1))
+    start_event = started_event(rotation.view, claim, rotation.began)
+    return (start_event,), (candidate_selected_line(rotation, start_event.name),)

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from hooks.rotation.context import View
-from hooks.rotation.health.revisions import proven_at
+from hooks.rotation.health.revisions import is_proven
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import VerificationRecord
 
@@ -22,7 +22,6 @@ def with_successor(view: View, safety: Safety, record: VerificationRecord) -> Ve
     if record.tests_revision or not record.changes_revision:
         return record
     # The node may have another revision than the one that was expected when the rotation started.
-    proof = proven_at(view.reader, view.obs.claims, record.new, safety, record.started)
-    if proof is not None and proof <= record.started:
+    if is_proven(view.reader, view.obs.claims, record.new, safety, record.started):
         return record
     return replace(record, proven=False)
