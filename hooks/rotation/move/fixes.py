@@ -14,7 +14,6 @@ from typing import Final
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.soak import soak_end
 from hooks.rotation.health.verdict import Terms, judge
-from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
@@ -27,6 +26,7 @@ from hooks.rotation.model.records import Workload
 from hooks.rotation.model.trial import Trial
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.progress import read_members
+from hooks.rotation.move.terms import is_new_version
 from hooks.rotation.policy.unrotatable import could_surge
 
 _TIME_BEFORE_AVOIDING: Final = timedelta(hours=12)
@@ -113,15 +113,11 @@ def _is_fixed(
         if verdict.since <= entry.at or now < soak_end((verdict,), soak):
             continue
         # A release on an old node says nothing about a revision on which other workloads have failed too.
-        if _is_release(pod, failure) and not blames_revision:
+        if is_new_version(pod, failure) and not blames_revision:
             return True
         if _has_started_elsewhere(pod, entry, failure, claims):
             return True
     return False
-
-
-def _is_release(pod: Pod, failure: FailedWorkload) -> bool:
-    return bool(failure.versions) and version_hash(pod) not in failure.versions
 
 
 def _has_started_elsewhere(

@@ -125,8 +125,9 @@ def is_return_over(
     move: MoveState, workloads: Sequence[Progress], safety: Safety, now: datetime
 ) -> bool:
     """Return whether each replacement Pod is Ready or has been sent back, as far as that is possible."""
+    is_recent = now - (move.returned or now) <= RETURN_TIME
     for each in workloads:
-        if each.is_restarted and now - (move.returned or now) <= RETURN_TIME:
+        if each.is_restarted and is_recent:
             return False
         # A slower workload may still be starting, and gets its whole time.
         is_starting = each.missing and not each.is_given_up and not each.stuck
@@ -140,4 +141,4 @@ def is_return_over(
             return False
     # The Deployment controller takes a moment to remove the Pod of a restart that has been undone.
     is_occupied = any(v.pod.node_name == move.successor for e in workloads for v in e.returnable)
-    return not is_occupied or now - (move.returned or now) > RETURN_TIME
+    return not is_occupied or not is_recent

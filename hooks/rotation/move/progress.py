@@ -25,6 +25,7 @@ from hooks.rotation.move.terms import (
     is_new_version,
     judge_replacement,
     seconds,
+    time_waited,
     with_restarted_version,
     without_superseded_pods,
 )
@@ -136,9 +137,7 @@ class Progress:
 
     def is_refused_for(self, span: timedelta, now: datetime) -> bool:
         """Return whether the workload's evictions have had no effect for longer than ``span``."""
-        if self.record.since is None or self.outstanding:
-            return False
-        return now - self.record.since > span
+        return not self.outstanding and time_waited(self.record, now) > span
 
 
 def read_members(reader: Reader, workload: Workload, nodes: Iterable[str]) -> Members:
@@ -236,7 +235,8 @@ def _read_workload(
     on_old_node = [pod for pod in pods if pod.node_name == old_node]
     # A Pod that was created in the second in which the move began may already have been on the old node.
     new = [pod for pod in pods if pod.is_newer(move.started) and pod.node_name != old_node]
-    others = [pod for pod in pods if not pod.is_newer(move.started) or pod.node_name == old_node]
+    new_keys = {pod.key for pod in new}
+    others = [pod for pod in pods if pod.key not in new_keys]
     record = with_restarted_version(record, new, move.started)
     new = without_superseded_pods(record, new, move.started)
     # A detached Pod still serves, and must not be given up for a single Pod that is about to go itself.
@@ -251,7 +251,9 @@ def _read_workload(
     of_other_moves: list[Pod] = []
     failed_unmoved = 0
     if is_shared:
-        of_other_moves = _started_by_other_moves(unready, move, timeout, now)
+        # These Pods may be the scouts of earlier moves, and may still go back.
+        since = min(move.started, add_clamped(now, -2 * timeout))
+        of_other_moves = [pod for pod in unready if pod.is_newer(since)]
         failed_unmoved = len(unready) - len(of_other_moves)
     target = workload.ready
     if members.wanted is not None:
@@ -286,14 +288,6 @@ def _goes_with_its_node(reader: Reader, pod: Pod) -> bool:
     return node is None or node.is_being_removed(claim_of_node(reader, node))
 
 
-def _started_by_other_moves(
-    unready: Sequence[Pod], move: MoveState, timeout: timedelta, now: datetime
-) -> list[Pod]:
-    """Return the Pods of a shared workload that may be the scouts of earlier moves, and may still go back."""
-    since = min(move.started, add_clamped(now, -2 * timeout))
-    return [pod for pod in unready if pod.is_newer(since)]
-
-
 def _stuck_pods(reader: Reader, progress: Progress, old_node: str, now: datetime) -> list[Pod]:
     """Return the workload's Pods that stay Terminating, if they explain all of its missing Pods."""
     if not progress.missing:
@@ -322,7 +316,7 @@ def _with_time_to_stop(
         return replace(record, stopped_after=None)
     if record.stopped_after is not None:
         return record
-    return replace(record, stopped_after=int((now - (record.since or now)).total_seconds()))
+    return replace(record, stopped_after=int(time_waited(record, now).total_seconds()))
 
 
 def _with_timer(progress: Progress, now: datetime) -> MovingWorkload:

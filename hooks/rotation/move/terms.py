@@ -8,7 +8,7 @@ from typing import Final
 from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.health.versions import is_restarted_since, version_hash
 from hooks.rotation.model.durations import ALWAYS, NEVER
-from hooks.rotation.model.moves import MoveState, MovingWorkload, Stake
+from hooks.rotation.model.moves import FailedWorkload, MoveState, MovingWorkload, Stake
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.verdicts import Sign, Verdict
@@ -21,6 +21,11 @@ PATIENCE_BESIDE_HEALTHY_PODS: Final = 3
 def seconds(stored: int) -> timedelta:
     """Return a stored number of seconds as a duration, even if a user has edited it to any size."""
     return timedelta(seconds=min(max(stored, 0), _MAX_SECONDS))
+
+
+def time_waited(record: MovingWorkload, now: datetime) -> timedelta:
+    """Return how long the workload's current wait has lasted, or zero if it has none."""
+    return now - (record.since or now)
 
 
 def judge_replacement(
@@ -68,7 +73,7 @@ def slow_anywhere(reader: Reader) -> dict[str, str]:
     return dict(entry for pool in reader.pools() for entry in pool.slow_anywhere)
 
 
-def is_new_version(pod: Pod, record: MovingWorkload) -> bool:
+def is_new_version(pod: Pod, record: MovingWorkload | FailedWorkload) -> bool:
     """Return whether the Pod comes from a release that was not running when the move began."""
     # An older release of noderotation has recorded no versions.
     return bool(record.versions) and version_hash(pod) not in record.versions

@@ -9,11 +9,10 @@ from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.durations import format_go_duration
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.name_lists import format_name_list
-from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, ReadError, budgets_of
 from hooks.rotation.model.verdicts import Cause, Sign
 from hooks.rotation.move.progress import Progress
-from hooks.rotation.move.terms import seconds
+from hooks.rotation.move.terms import seconds, time_waited
 from hooks.rotation.policy.waits import Scope, Wait
 from hooks.rotation.state.halt import name_image
 
@@ -46,8 +45,7 @@ def describe_outages(workloads: Sequence[Progress], now: datetime) -> str:
     if not down:
         return ""
     titles = format_name_list([each.workload.title for each in down], 3)
-    since = min(each.since or now for each in down)
-    minutes = round((now - since).total_seconds() / 60)
+    minutes = round(max(time_waited(each, now) for each in down).total_seconds() / 60)
     lasted = f", after about {minutes} minutes without a healthy Pod" if minutes > 1 else ""
     return f"{titles} {'were' if down[1:] else 'was'} down when the move went back{lasted}."
 
@@ -62,6 +60,13 @@ def describe_failure(
     """
     first = late[0]
     workload = first.record.workload
+    if first.stuck:
+        stuck = first.stuck[0]
+        return (
+            f"{workload.title} cannot replace Pod {stuck.key}, which is stuck in Terminating on Node"
+            f" {stuck.node_name}. Once its containers have stopped, remove the Pod with"
+            f" `kubectl delete pod -n {stuck.namespace} {stuck.name} --force`."
+        )
     waited = format_go_duration(seconds(first.record.failed_after))
     pods = [each.pod for each in first.returnable]
     hosts = [pod.node_name for pod in pods if pod.node_name]
@@ -69,8 +74,6 @@ def describe_failure(
     sentences = [f"The new Pod of {workload.title} was not Ready{where} after {waited}."]
     if first.record.sign is Sign.RELAPSED:
         sentences = [f"The new Pod of {workload.title} did not stay Ready{where}."]
-    if first.stuck:
-        return _describe_stuck_pod(first.stuck[0], workload.title)
     if new_image and first.record.points_to in {Cause.REVISION, Cause.UNKNOWN}:
         sentences.append(f"The successor has the new image {new_image}.")
     # A command comes before the quote, because a long message is cut.
@@ -78,25 +81,14 @@ def describe_failure(
         sentences.append(stranded)
     if cause := quote_cause(reader, workload, pods):
         sentences.append(f"{cause}.")
-    if not first.missing and first.record.sign in {
-        Sign.NOT_READY,
-        Sign.NOT_RUNNING,
-        Sign.UNSCHEDULED,
-    }:
+    is_waiting = first.record.sign in {Sign.NOT_READY, Sign.NOT_RUNNING, Sign.UNSCHEDULED}
+    if not first.missing and is_waiting:
         sentences.append(
             "If its Pods cannot overlap, the strategy Recreate lets the old Pod stop first."
         )
     if len(late) > 1:
         sentences.append(f"In all, {len(late)} workloads were late.")
     return " ".join(sentences)
-
-
-def _describe_stuck_pod(pod: Pod, workload: str) -> str:
-    return (
-        f"{workload} cannot replace Pod {pod.key}, which is stuck in Terminating on Node {pod.node_name}."
-        " Once its containers have stopped, remove the Pod with"
-        f" `kubectl delete pod -n {pod.namespace} {pod.name} --force`."
-    )
 
 
 def describe_stranded_pod(
