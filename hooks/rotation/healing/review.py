@@ -53,7 +53,7 @@ def review_healing(view: View) -> Upkeep:
         return _store(view, NOTHING_TO_HEAL)
     eligible = _eligible(view, governed.policy)
     diagnosis, evictions = _examine(view, governed, eligible)
-    due = [cure for cure in diagnosis.cures if _is_decided(view, cure)]
+    due = [cure for cure in diagnosis.cures if cure.dead.is_chosen(view)]
     if not due:
         now = view.now.replace(microsecond=0)
         chosen = (cure.dead for cure in diagnosis.cures[:_MAX_EVICTIONS])
@@ -154,11 +154,6 @@ def _awaited_nodes(view: View) -> set[str]:
                 pods = read_health(view.survey_reader, each.workload).pods
                 nodes.update(pod.node_name for pod in pods if not pod.ready)
     return nodes
-
-
-def _is_decided(view: View, cure: Cure) -> bool:
-    dead = cure.dead
-    return any(e.is_for(dead.claim.name, dead.workload, view.now) for e in view.pool.evictions)
 
 
 def _may_evict_now(view: View) -> bool:

@@ -106,6 +106,10 @@ class DeadPod:
         """Whether the failure is so much older than the drift that no change can have been its cure."""
         return not self.is_blamed and self.drifted_at - self.began > _OLD_SHORTAGE
 
+    def is_chosen(self, view: View) -> bool:
+        """Return whether the NodePool records the decision to remove the Pod now."""
+        return any(e.is_for(self.claim.name, self.workload, view.now) for e in view.pool.evictions)
+
 
 class Cure(NamedTuple):
     """A dead Pod to replace."""
@@ -380,10 +384,7 @@ class Examiner:
     def _rank_as_scout(self, cure: Cure) -> tuple[bool, bool, datetime, str]:
         """Prefer a Pod that can go now, and then the one that has been chosen already."""
         dead = cure.dead
-        is_chosen = any(
-            e.is_for(dead.claim.name, dead.workload, self._now) for e in self._pool.evictions
-        )
-        return dead.pod.ready, not is_chosen, dead.began, dead.pod.key
+        return dead.pod.ready, not dead.is_chosen(self._view), dead.began, dead.pod.key
 
 
 def _evidence_against_node(dead: DeadPod, elsewhere: Sequence[Verdict]) -> Evidence:

@@ -150,9 +150,9 @@ def _family_of(reader: Reader, workload: Workload) -> _Family | None:
     if version := labels.pop(ROLLOUT_HASH_LABEL, None):
         owner = Owner(workload.kind, workload.name)
         return _Family(owner, Selector(tuple(labels.items())), f"{workload.name}-{version}")
-    if workload.kind != "ReplicaSet" or workload.labels is not None:
+    if workload.kind != "ReplicaSet":
         return None
-    controller = reader.controller(*workload.identity)
+    controller = controller_of(reader, workload)
     if controller is None or controller.owner is None or controller.selector is None:
         return None
     shared = _labels_naming(dict(controller.selector.match_labels), controller.owner.name)
@@ -190,9 +190,13 @@ def read_pods(reader: Reader, workload: Workload, most: int = LIST_LIMIT) -> lis
     return list(reader.once(_read_pods, workload, most))
 
 
-def _read_pods(reader: Reader, workload: Workload, most: int) -> list[Pod]:
+def _selected_pods(reader: Reader, workload: Workload, most: int) -> tuple[Pod, ...]:
     selector = selector_of(reader, workload)
-    listed = () if selector is None else reader.active_pods(workload.namespace, selector, most)
+    return () if selector is None else reader.active_pods(workload.namespace, selector, most)
+
+
+def _read_pods(reader: Reader, workload: Workload, most: int) -> list[Pod]:
+    listed = _selected_pods(reader, workload, most)
     pods = [_as_adopted(pod, workload) for pod in listed if not pod.deleting]
     if family := _family_of(reader, workload):
         return [pod for pod in pods if _is_in_family(reader, pod, family)]
@@ -209,11 +213,8 @@ def _as_adopted(pod: Pod, workload: Workload) -> Pod:
 
 def has_stopping_pod(reader: Reader, workload: Workload, now: datetime) -> bool:
     """Return whether one of the workload's Pods is in its grace period. A very large one has none."""
-    selector = selector_of(reader, workload)
     with suppress(ListTooLongError):
-        listed = (
-            () if selector is None else reader.active_pods(workload.namespace, selector, LIST_LIMIT)
-        )
+        listed = _selected_pods(reader, workload, LIST_LIMIT)
         return any(pod.deleting and not pod.is_stuck_terminating(now) for pod in listed)
     return False
 
@@ -265,9 +266,9 @@ def first_unready_predecessor(reader: Reader, pod: Pod) -> str:
     Return "" if there is no such Pod, or if ``pod`` has another kind of controller.
     """
     workload = workload_of(pod)
-    if workload is None or workload.kind != "StatefulSet" or workload.labels is not None:
+    if workload is None or workload.kind != "StatefulSet":
         return ""
-    controller = reader.controller(*workload.identity)
+    controller = controller_of(reader, workload)
     if controller is None or controller.first_ordinal is None:
         return ""
     health = read_health(reader, workload)

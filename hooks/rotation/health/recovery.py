@@ -214,8 +214,7 @@ def is_stuck(
 
 def _has_only_failed(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
     """Return whether Pods of a Job have failed on the successor, and none has succeeded there."""
-    pods = reader.pods_on(record.successor) if record.successor else ()
-    phases = {pod.phase for pod in pods if belongs_to(pod, workload)}
+    phases = {pod.phase for pod in reader.pods_on(record.successor) if belongs_to(pod, workload)}
     return "Failed" in phases and "Succeeded" not in phases
 
 

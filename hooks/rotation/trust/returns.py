@@ -60,11 +60,9 @@ def review_returns(view: View) -> Upkeep:
         )
     in_order = sorted(returns.values(), key=lambda each: (each.at, each.claim))
     current = Returns(tuple(_updated(view, each) for each in in_order[-_MAX_RETURNS:]))
-    changes = (
-        {}
-        if slow == view.pool.slow_anywhere
-        else {names.SLOW_ANYWHERE: ",".join(map("=".join, slow)) or None}
-    )
+    changes: dict[str, str | None] = {}
+    if slow != view.pool.slow_anywhere:
+        changes[names.SLOW_ANYWHERE] = ",".join(map("=".join, slow)) or None
     if current == stored:
         return Upkeep(changes, writes=_protect_kept_nodes(view))
     return Upkeep(changes | {names.RETURNS: to_annotation(current) if current.moves else None})
@@ -172,10 +170,11 @@ def _updated(view: View, entry: Return) -> Return:
         entry = replace(entry, faulty="")
     if entry.revision is None:
         return entry
-    is_avoidable = can_be_avoided(view.pool, entry, view.now)
-    if not is_avoidable and _has_node_like(view, entry, entry.revision):
+    if can_be_avoided(view.pool, entry, view.now):
+        return superseded(entry)
+    if _has_node_like(view, entry, entry.revision):
         return replace(entry, revision_gone=None)
-    if is_avoidable or _is_superseded(view, obs, entry):
+    if _is_superseded(view, obs, entry):
         return superseded(entry)
     return replace(entry, revision_gone=entry.revision_gone or view.now.replace(microsecond=0))
 

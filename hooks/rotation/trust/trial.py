@@ -263,10 +263,8 @@ def _left_to_the_trial(view: View, failures: Sequence[FailingPod]) -> list[Faili
     """Return the failures without those that a move judges, or has judged."""
     # The NodePool says whether a move has begun. A stale NodeClaim may still lack the record of the move.
     draining = {claim.name for claim in view.obs.claims if claim.deleting}
-    moves = (
-        e.to_verify for e in view.pool.active_lanes if e.moves_first and e.anchor not in draining
-    )
-    moving = {each.identity for record in filter(None, moves) for each in record.workloads}
+    lanes = (e for e in view.pool.active_lanes if e.moves_first and e.anchor not in draining)
+    moving = {each.identity for lane in lanes for each in lane.record.workloads}
     moving |= {e.workload.identity for _, move in moves_in_progress(view) for e in move.workloads}
     returned = {
         (entry.successor, each.identity)
