@@ -15,10 +15,7 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.trust.verify.actions import continue_without
-from hooks.rotation.trust.verify.judge import (
-    has_pod_with_time_left,
-    judge_overdue,
-)
+from hooks.rotation.trust.verify.judge import has_pod_with_time_left, judge_overdue
 from hooks.rotation.trust.verify.review import Review
 
 

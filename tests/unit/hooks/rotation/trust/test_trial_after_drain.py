@@ -13,7 +13,7 @@ from hooks.rotation.model.pods import Crash, Pod
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 from hooks.rotation.trust.trial import review_trial
-from hooks.rotation.trust.verify.table import review_verification
+from hooks.rotation.trust.verify.rules import review_verification
 from tests.support.objects.lanes import with_lane
 from tests.support.rotation.health_objects import MINUTE, NOW, claim, pod
 from tests.support.rotation.moved import GOOD, NEW, moved

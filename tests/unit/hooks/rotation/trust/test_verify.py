@@ -6,7 +6,7 @@ from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
-from hooks.rotation.trust.verify.table import review_verification
+from hooks.rotation.trust.verify.rules import review_verification
 from tests.support.rotation.health_objects import MINUTE, NOW, claim, pod, reader_of
 from tests.support.rotation.views import view_of
 

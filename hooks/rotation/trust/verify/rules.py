@@ -1,0 +1,67 @@
+"""Chooses what a sync does for the verification of one lane's last rotation."""
+
+from hooks.rotation.context import View
+from hooks.rotation.health.recovery import startup_allowance
+from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.records import VerificationPhase, VerificationRecord
+from hooks.rotation.selection.candidates import is_pressed_for_time
+from hooks.rotation.state.lanes import may_wait_from
+from hooks.rotation.trust.verify import actions
+from hooks.rotation.trust.verify.context import Verification
+from hooks.rotation.trust.verify.review import Review
+
+
+def review_verification(
+    view: View, policy: Policy, lane: Lane, record: VerificationRecord
+) -> Review:
+    """Return what the sync should change and report for ``record``, the lane's finished rotation."""
+    verification = Verification(view, policy, lane, record)
+    if record.phase is VerificationPhase.VERIFIED:
+        return actions.cool_down(verification)
+    try:
+        return _review_pending(verification)
+    except ReadError as error:
+        return actions.await_api_server(verification, error)
+
+
+def _review_pending(verification: Verification) -> Review:
+    # Workloads have run out of time, and are broken.
+    if setback := verification.overdue_setback:
+        # A slow workload does not delay the verdict on the others.
+        if verification.awaited:
+            return actions.report_some_broken(verification, setback)
+        return actions.end_with_broken_workloads(verification, setback)
+    # Workloads still have time to recover.
+    if verification.awaited:
+        if _awaits_only_slow_workloads(verification):
+            return actions.free_lane(verification)
+        return actions.await_workloads(verification)
+    # No workload is awaited or broken.
+    if _must_soak(verification):
+        return actions.soak(verification)
+    return actions.pass_verification(verification)
+
+
+def _awaits_only_slow_workloads(verification: Verification) -> bool:
+    record = verification.record
+    if record.waiting or record.phase is VerificationPhase.SOAKING:
+        return False
+    # A canary runs alone. Without a surge, only the recovery shows that the capacity is back.
+    if record.canary or not record.surge:
+        return False
+    if verification.now < may_wait_from(verification.policy, verification.completed):
+        return False
+    waited = verification.now - verification.completed
+    return all(waited < startup_allowance(verification.record, e) for e in verification.awaited)
+
+
+def _must_soak(verification: Verification) -> bool:
+    if verification.now >= verification.soak_end:
+        return False
+    # A Pod that has relapsed must pass a whole soak, even if a node expires in the meantime.
+    if verification.relapsed:
+        return True
+    governed = verification.view.governed
+    return governed is None or not is_pressed_for_time(governed.situation)
