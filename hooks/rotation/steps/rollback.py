@@ -13,7 +13,7 @@ from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_no
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
-from hooks.rotation.model.durations import ALWAYS, format_go_duration, format_timestamp
+from hooks.rotation.model.durations import format_go_duration, format_timestamp
 from hooks.rotation.model.images import PullProblem
 from hooks.rotation.model.nodes import ABORTED_BY_USER, Claim, ClaimState
 from hooks.rotation.model.reader import ReadError
@@ -462,7 +462,7 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     claim = rotation.claim
     last = rotation.pool.last_failure_at
     failed_at = claim.failed_at
-    if failed_at == ALWAYS or names.LAST_FAILURE_AT in dict(rotation.pool.invalid_values):
+    if names.LAST_FAILURE_AT in dict(rotation.pool.invalid_values):
         return ()
     # Another lane may have written last-failure-at. In that case, try the Event again for a while: its
     # fixed name prevents the failure from being counted twice.

@@ -40,12 +40,11 @@ def record_round_size(rotation: GovernedRotation) -> Changes:
         # A drain takes all Pods at once, so the placeholder Pod must reserve capacity for all of them.
         return {names.ROUND_DIVISOR: None}
     pod = rotation.view.pod
-    node = rotation.view.node_named(claim.node_name)
-    if pod is None or node is None or rotation.now < round_deadline(rotation):
+    if pod is None or rotation.now < round_deadline(rotation):
         return {}
     if is_node_launched_for(pod, rotation.view.obs, rotation.reader, claim):
         return {}
-    divisor = next_divisor(rotation.reader, claim, node)
+    divisor = next_divisor(rotation.reader, claim, rotation.view.shown_node(claim.node_name))
     return {} if divisor is None else {names.ROUND_DIVISOR: str(divisor)}
 
 
