@@ -11,21 +11,23 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.context import Governed, View
-from hooks.rotation.healing.events import dead_pod_event, kept_pod_event
 from hooks.rotation.healing.outcomes import judged, with_needed_nodes, worth_keeping
 from hooks.rotation.healing.rules import Cure, Diagnosis, Examiner
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.drift import is_corrected, is_outdated
+from hooks.rotation.health.recovery import quote_pod
 from hooks.rotation.health.sampling import share_of, turn_at
+from hooks.rotation.health.verdict import failing_since
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, Upkeep
-from hooks.rotation.model.durations import ALWAYS, NEVER
-from hooks.rotation.model.healing import NOTHING_TO_HEAL, Eviction, Healing
+from hooks.rotation.model.durations import ALWAYS, NEVER, format_timestamp
+from hooks.rotation.model.healing import NOTHING_TO_HEAL, Eviction, Healing, KeptPod, Removal
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.writes import EvictDeadPod
+from hooks.rotation.model.writes import EmitEvent, EvictDeadPod
 from hooks.rotation.policy.due import has_drift_loop
+from hooks.rotation.reports.events import event_about, event_name
 from hooks.rotation.reports.held_by import policy_held_by
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.evictions import claims_to_close, claims_to_heal, is_evicting
@@ -37,6 +39,7 @@ MAX_EXAMINED: Final = 20
 _MAX_EVICTIONS: Final = 15
 """How many Pods one sync evicts."""
 _MAX_KEPT: Final = 10
+_REFUSALS: Final = {Removal.DELETE: " Its PodDisruptionBudget refuses an eviction."}
 _BUSY_TURN: Final = timedelta(seconds=10)
 """The length of a turn while dead Pods are evicted. At other times, a turn lasts a minute."""
 _TIME_TO_CLOSE: Final = timedelta(minutes=1)
@@ -65,7 +68,7 @@ def review_healing(view: View) -> Upkeep:
     removals = due[:_MAX_EVICTIONS] if _may_evict_now(view) else ()
     return _store(view, Healing(worth_keeping(view, evictions), tuple(in_order))) + Upkeep(
         writes=tuple(_removal_of(view, cure) for cure in removals),
-        events=tuple(kept_pod_event(view, each) for each in in_order),
+        events=tuple(_kept_pod_event(view, each) for each in in_order),
         # Changes to Pods cause no sync.
         resync_after=_turn_length(view),
     )
@@ -178,6 +181,27 @@ def _removal_of(view: View, cure: Cure) -> EvictDeadPod:
         uid=dead.pod.uid,
         now=view.now,
         timeout=view.terms.timeout,
-        event=dead_pod_event(view, cure),
+        event=_dead_pod_event(view, cure),
         removal=cure.removal,
     )
+
+
+def _dead_pod_event(view: View, cure: Cure) -> EmitEvent:
+    """Return the Warning that a dead Pod is detached, evicted or deleted."""
+    pod = cure.dead.pod
+    since = format_timestamp(failing_since(cure.dead.verdict))
+    cause = quote_pod(pod)
+    refusal = _REFUSALS.get(cure.removal, "")
+    note = (
+        f"noderotation {cure.removal} Pod {pod.key}, because it has failed since {since} on NodeClaim"
+        f" {cure.dead.claim.name}, which is Drifted. {cure.evidence}{refusal} {cause and f'{cause}.'}"
+    )
+    name = event_name(view.pool.uid, names.DEAD_POD_EVICTED, pod.uid)
+    return event_about(view.pool, name, names.DEAD_POD_EVICTED, note.rstrip(), view.now)
+
+
+def _kept_pod_event(view: View, kept: KeptPod) -> EmitEvent:
+    """Return the Warning about a dead Pod that only a user can remove."""
+    note = f"{kept.message} Run `noderotation status {view.pool.name}` for the next step."
+    name = event_name(view.pool.uid, names.DEAD_POD_KEPT, kept.claim, kept.pod)
+    return event_about(view.pool, name, names.DEAD_POD_KEPT, note, view.now)
