@@ -78,10 +78,9 @@ def advance_pre_pull(rotation: GovernedRotation, *, settled: bool) -> PullProgre
     accepted = settled and objection and objection.reason.traits.on_delete is OnDelete.POSTPONE
     # The request may predate the last sync's patch, which would make this sync create the Pod again.
     claim = rotation.reader.claim(rotation.claim.name) if accepted else None
-    attempt = rotation.started_at
-    if claim is None or attempt is None:
+    if claim is None:
         return PullProgress(kept_pre_pull_pod(rotation.view.obs))
-    return _Pull(rotation, settings, host, current_pull(claim)).advance(attempt)
+    return _Pull(rotation, settings, host, current_pull(claim)).advance(rotation.began)
 
 
 class _Pull:

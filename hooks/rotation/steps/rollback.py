@@ -336,11 +336,10 @@ def _verify_departures(rotation: GovernedRotation) -> Changes:
 def _record_wait(rotation: GovernedRotation) -> Changes:
     """Return the annotation that records that the successor is not to blame for the timeout, if it is not."""
     # The cause of the wait may be gone by the next sync, which then could not tell it from a failure.
-    started_at = rotation.started_at
     objection = rotation.objection
-    if started_at is None or objection is None or objection != _reason_to_wait(rotation):
+    if objection is None or objection != _reason_to_wait(rotation):
         return {}
-    return {names.WAITED_ATTEMPT: format_timestamp(started_at)}
+    return {names.WAITED_ATTEMPT: format_timestamp(rotation.began)}
 
 
 def _record_cause(rotation: GovernedRotation) -> Changes:
