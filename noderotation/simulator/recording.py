@@ -3,14 +3,10 @@
 Owns the translation of the store's log; nothing can be missing from it.
 """
 
-from typing import TYPE_CHECKING
+from datetime import datetime
 
+from noderotation.simulator.cluster.store.store import ObjectStore
 from noderotation.simulator.verdict.history import Change
-
-if TYPE_CHECKING:
-    from datetime import datetime
-
-    from noderotation.simulator.cluster.store.store import ObjectStore
 
 
 def changes_of(store: ObjectStore, start: datetime, after: int = 0) -> list[Change]:

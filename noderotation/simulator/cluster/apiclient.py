@@ -5,13 +5,11 @@ Owns the shape of the calls. :mod:`.metacontroller.clientgo.httpclient` makes th
 :class:`noderotation.simulator.cluster.errors.ApiError` and nothing else.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,11 +1,9 @@
 """Drops optional columns from a table when the terminal is too narrow, so that no name is cut off."""
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-if TYPE_CHECKING:
-    from rich.table import Table
-
+from rich.table import Table
 
 WIDEST: Final = 100
 """The widest that a table gets. In a wider table, the eye loses the line between a name and its state."""

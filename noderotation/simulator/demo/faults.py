@@ -6,7 +6,7 @@
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from hooks import names
 from noderotation.simulator.cluster.objects import Obj, labels_of, metadata_of, name_of
@@ -17,10 +17,8 @@ from noderotation.simulator.cluster.store.kinds import (
     PODS,
     ROTATIONPOLICIES,
 )
+from noderotation.simulator.cluster.store.store import ObjectStore
 from noderotation.simulator.demo import manifests
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
 
 type Later = Callable[[datetime, Callable[[], None]], None]
 """Schedules an action for a simulated time."""

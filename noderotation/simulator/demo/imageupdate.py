@@ -5,17 +5,14 @@ cluster. :mod:`.moveverdict` judges how noderotation responded.
 """
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from hooks import names
 from noderotation.simulator.cluster.objects import Obj, annotations_of, name_of
 from noderotation.simulator.cluster.store.kinds import NODEPOOLS, ROTATIONPOLICIES
+from noderotation.simulator.cluster.store.store import ObjectStore
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.faults import FAULT, Later
 from noderotation.simulator.demo.nodeimages import NodeImages
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
 
 
 class ImageUpdate:

@@ -4,16 +4,14 @@ Announcements have a pane of their own, so that the many routine steps cannot pu
 """
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from rich.console import Group, RenderableType
 from rich.rule import Rule
 from rich.text import Text
 
+from noderotation.simulator.demo.progress import Message, Progress
 from noderotation.simulator.demo.wrapping import wrapped
-
-if TYPE_CHECKING:
-    from noderotation.simulator.demo.progress import Message, Progress
 
 TITLES: Final = 2
 """The rows that the titles of the two panes take."""

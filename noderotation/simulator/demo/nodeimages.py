@@ -1,16 +1,13 @@
 """Simulates the bad node image: its nodes become Ready, but the workload Pods on them never do."""
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 from noderotation.simulator.cluster.controllers.kubelets import READY_AFTER
 from noderotation.simulator.cluster.objects import Obj, metadata_of, name_of
 from noderotation.simulator.cluster.store.kinds import KWOKNODECLASSES, NODECLAIMS, NODES
+from noderotation.simulator.cluster.store.store import ObjectStore, StoreEvent
 from noderotation.simulator.demo import manifests
 from noderotation.simulator.demo.faults import Later
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore, StoreEvent
 
 
 class NodeImages:

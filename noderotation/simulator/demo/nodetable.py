@@ -3,16 +3,14 @@
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from rich.table import Table
 from rich.text import Text
 
 from noderotation.simulator.demo.columns import fit
+from noderotation.simulator.demo.progress import Progress
 from noderotation.simulator.demo.rows import UNDER_WAY, Row, State
-
-if TYPE_CHECKING:
-    from noderotation.simulator.demo.progress import Progress
 
 _LONGEST_STATE: Final = 28
 """The width of the column of states. It is fixed, so that no column moves when a state changes."""

@@ -6,14 +6,11 @@ still for a moment after each announcement.
 
 import time
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.demo import schedule
-from noderotation.simulator.demo.progress import AWAITING_CANARY
-
-if TYPE_CHECKING:
-    from noderotation.simulator.demo.progress import Progress
-    from noderotation.simulator.demo.view import Screen
+from noderotation.simulator.demo.progress import AWAITING_CANARY, Progress
+from noderotation.simulator.demo.view import Screen
 
 UNDER_WAY: Final = 0.5 / 60
 FIRST_ROTATION: Final = 6 / 60

@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from hooks import names
 from hooks.wiring import build_eviction_app, build_hook_app
@@ -31,6 +31,7 @@ from noderotation.simulator.demo.report import Report, report
 from noderotation.simulator.demo.rows import State
 from noderotation.simulator.demo.scenario import Scenario
 from noderotation.simulator.demo.shop import create, shop_cluster
+from noderotation.simulator.demo.view import Screen
 from noderotation.simulator.in_process import (
     DirectTransport,
     connect_to,
@@ -40,17 +41,8 @@ from noderotation.simulator.in_process import (
 )
 from noderotation.simulator.recording import changes_of
 from noderotation.simulator.verdict.case import Case, OperatorMark
-from noderotation.simulator.verdict.checks import (
-    ANSWERS,
-    ROOM,
-    SINGLETONS,
-    SUPPOSED,
-    judge,
-)
+from noderotation.simulator.verdict.checks import ANSWERS, ROOM, SINGLETONS, SUPPOSED, judge
 from noderotation.simulator.verdict.history import Change
-
-if TYPE_CHECKING:
-    from noderotation.simulator.demo.view import Screen
 
 AFTERMATH: Final = timedelta(minutes=20)
 """How long the cluster keeps running after the last rotation. This is longer than the policy's

@@ -16,7 +16,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from hooks import names
 from noderotation.simulator.cluster.objects import (
@@ -28,12 +28,10 @@ from noderotation.simulator.cluster.objects import (
     name_of,
 )
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS, NODES
+from noderotation.simulator.cluster.store.store import ObjectStore, StoreEvent
 from noderotation.simulator.demo import manifests, schedule
 from noderotation.simulator.demo.faults import Faults, Later, claim_of, claims, node_of
 from noderotation.simulator.verdict.case import CORDON, DO_NOT_DISRUPT, OperatorMark
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore, StoreEvent
 
 SILENT, LOST, HOSTED, BLOCKED, FALTERING, UNGOVERNED, CLOSED = 1, 2, 3, 4, 5, 6, 9
 """The number of the rotation in which the old node turns NotReady, the placeholder is deleted, an

@@ -1,10 +1,9 @@
 """Wraps the demo's text, so that no line is cut off or wider than a standard terminal."""
 
 from textwrap import wrap
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-if TYPE_CHECKING:
-    from rich.console import Console
+from rich.console import Console
 
 STANDARD_WIDTH: Final = 80
 

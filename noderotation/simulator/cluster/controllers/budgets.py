@@ -8,7 +8,7 @@ updatePdbStatus, failSafe) and component-helpers ``apps/poddisruptionbudget/help
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import set_condition
@@ -16,6 +16,7 @@ from noderotation.simulator.cluster.controllers.intorstring import scaled
 from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
 from noderotation.simulator.cluster.controllers.podfacts import is_ready
 from noderotation.simulator.cluster.objects import (
+    Obj,
     controller_ref,
     generation_of,
     is_terminating,
@@ -32,10 +33,7 @@ from noderotation.simulator.cluster.store.kinds import (
     REPLICASETS,
     STATEFULSETS,
 )
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 ALLOWED: Final = "DisruptionAllowed"
 SYNC_FAILED: Final = "SyncFailed"

@@ -5,8 +5,9 @@ next finds.
 """
 
 from random import Random
-from typing import TYPE_CHECKING
 
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controller import Controller, Pace
 from noderotation.simulator.cluster.controllers.autoscalers import Autoscalers
 from noderotation.simulator.cluster.controllers.budgets import Budgets
 from noderotation.simulator.cluster.controllers.cronjobs import CronJobs
@@ -22,11 +23,7 @@ from noderotation.simulator.cluster.controllers.replicasets import ReplicaSets
 from noderotation.simulator.cluster.controllers.scheduler import Scheduler
 from noderotation.simulator.cluster.controllers.statefulsets import StatefulSets
 from noderotation.simulator.cluster.controllers.tainteviction import TaintEviction
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.controller import Controller, Pace
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 
 def builtin_controllers(

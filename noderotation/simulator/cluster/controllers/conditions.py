@@ -6,12 +6,9 @@ Owns the two shapes that there are, a Pod's and metav1.Condition. Seen in Kubern
 """
 
 from datetime import datetime
-from typing import TYPE_CHECKING
 
+from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.store.identity import stamp
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 
 def condition_of(obj: Obj, kind: str) -> Obj | None:

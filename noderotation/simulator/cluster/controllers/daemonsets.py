@@ -8,7 +8,7 @@ modelled. Seen in Kubernetes v1.36.3 ``pkg/controller/daemon/daemon_controller.g
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.intorstring import scaled
@@ -16,6 +16,7 @@ from noderotation.simulator.cluster.controllers.leveltriggered import LevelTrigg
 from noderotation.simulator.cluster.controllers.podfacts import available_at, is_owned_by, is_ready
 from noderotation.simulator.cluster.controllers.template import hash_of, pod_from
 from noderotation.simulator.cluster.objects import (
+    Obj,
     generation_of,
     is_terminating,
     labels_of,
@@ -32,9 +33,6 @@ from noderotation.simulator.cluster.scheduling.nodeaffinity import (
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
 from noderotation.simulator.cluster.scheduling.taints import tolerates
 from noderotation.simulator.cluster.store.kinds import DAEMONSETS, NODES, PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 _REVISION: Final = "controller-revision-hash"
 _GENERATION: Final = "pod-template-generation"

@@ -8,7 +8,7 @@ Owns the ReplicaSets of each Deployment, revisions included. Leaves sizes to
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of
@@ -41,6 +41,7 @@ from noderotation.simulator.cluster.controllers.rollout import (
 )
 from noderotation.simulator.cluster.controllers.template import hash_of, owner_reference
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     controller_ref,
     generation_of,
@@ -54,9 +55,6 @@ from noderotation.simulator.cluster.objects import (
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished
 from noderotation.simulator.cluster.store.identity import copied
 from noderotation.simulator.cluster.store.kinds import DEPLOYMENTS, PODS, REPLICASETS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 REVISION: Final = "deployment.kubernetes.io/revision"
 _HISTORY: Final = "deployment.kubernetes.io/revision-history"

@@ -6,15 +6,12 @@ Owns the status and its conditions; pure. Seen in Kubernetes v1.36.3
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.controllers.conditions import condition_of
 from noderotation.simulator.cluster.controllers.rollout import Family, count_of, size_of
-from noderotation.simulator.cluster.objects import generation_of, name_of
+from noderotation.simulator.cluster.objects import Obj, generation_of, name_of
 from noderotation.simulator.cluster.store.identity import stamp
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 PROGRESSING: Final = "Progressing"
 CREATED: Final = "NewReplicaSetCreated"

@@ -7,13 +7,14 @@ v0.36.3 ``reconciler.go``, ``utils.go`` (podToEndpoint, FindPort, ShouldPodBeInE
 
 from collections.abc import Iterator
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.controllers.podfacts import is_ready
 from noderotation.simulator.cluster.controllers.template import owner_reference
 from noderotation.simulator.cluster.objects import (
+    Obj,
     is_terminating,
     labels_of,
     name_of,
@@ -22,9 +23,6 @@ from noderotation.simulator.cluster.objects import (
 )
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
 from noderotation.simulator.cluster.store.kinds import ENDPOINTSLICES, NODES, PODS, SERVICES
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 SERVICE_NAME: Final = "kubernetes.io/service-name"
 _MANAGED_BY: Final = "endpointslice.kubernetes.io/managed-by"

@@ -5,8 +5,9 @@ in Kubernetes v1.36.3 ``pkg/registry/core/pod/storage/eviction.go``.
 """
 
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.budgets import SYNC_FAILED, covered, set_allowed
 from noderotation.simulator.cluster.controllers.conditions import (
     condition_of,
@@ -15,15 +16,11 @@ from noderotation.simulator.cluster.controllers.conditions import (
 )
 from noderotation.simulator.cluster.controllers.podfacts import is_active, is_ready, phase_of
 from noderotation.simulator.cluster.errors import ApiError
-from noderotation.simulator.cluster.objects import generation_of, name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, generation_of, name_of, uid_of
 from noderotation.simulator.cluster.store.apierrors import RefusedError
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import PODDISRUPTIONBUDGETS, PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 REFUSAL: Final = "Cannot evict pod as it would violate the pod's disruption budget."
 _MOST_DISRUPTED: Final = 2000

@@ -9,11 +9,13 @@ processDeletingDependentsItem, attemptToOrphanWorker) and ``graph_builder.go`` (
 
 from collections.abc import Iterator
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, override
+from typing import ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.objects import (
+    Obj,
     is_terminating,
     metadata_of,
     name_of,
@@ -28,11 +30,7 @@ from noderotation.simulator.cluster.store.deletion import (
     ORPHAN_FINALIZER,
 )
 from noderotation.simulator.cluster.store.kinds import EVENTS, SERVED
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 type _Item = tuple[Resource, str, str]
 

@@ -7,12 +7,9 @@ image that it has pulled, and asks the registry again only for the pull policy `
 
 from collections import defaultdict
 from collections.abc import Collection
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
-from noderotation.simulator.cluster.objects import annotations_of, uid_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj, annotations_of, uid_of
 
 PULL_TIME: Final = "sandbox.noderotation.io/pull-time"
 """On a Node: the Go duration that the pull of each image takes. Without it, a pull takes no time."""

@@ -8,7 +8,7 @@ and indexed Jobs are not modelled, so an evicted Pod is always replaced. The num
 
 from collections.abc import Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
@@ -22,6 +22,7 @@ from noderotation.simulator.cluster.controllers.podfacts import (
 from noderotation.simulator.cluster.controllers.replicasets import by_worth
 from noderotation.simulator.cluster.controllers.template import pod_from
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     is_terminating,
     name_of,
@@ -30,9 +31,6 @@ from noderotation.simulator.cluster.objects import (
 )
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import JOBS, PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 _UID_LABEL: Final = "batch.kubernetes.io/controller-uid"
 _COUNTED: Final = "sandbox.noderotation.io/counted"

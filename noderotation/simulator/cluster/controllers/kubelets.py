@@ -8,9 +8,11 @@ rotation-with-pdb-blocked-drain. Annotations of the simulator's own slow a Pod d
 
 from datetime import datetime, timedelta
 from random import Random
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.controllers.images import (
     PULL_TIME,
     NodeImages,
@@ -38,6 +40,7 @@ from noderotation.simulator.cluster.controllers.podstatus import (
 )
 from noderotation.simulator.cluster.durations import timedelta_of
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     is_terminating,
     metadata_of,
@@ -47,12 +50,7 @@ from noderotation.simulator.cluster.objects import (
 )
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
 from noderotation.simulator.cluster.store.kinds import NODES, PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.controller import Pace
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 READY_AFTER: Final = "sandbox.noderotation.io/ready-after"
 """A Go duration from Running to Ready, or ``never``.

@@ -8,16 +8,13 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from random import Random
-from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
+from typing import ClassVar, Final, NamedTuple
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.errors import ApiError
-from noderotation.simulator.cluster.objects import name_of, namespace_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 _FIRST_RETRY: Final = timedelta(milliseconds=5)
 _LAST_RETRY: Final = timedelta(seconds=1000)

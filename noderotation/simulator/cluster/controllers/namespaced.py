@@ -2,14 +2,12 @@
 
 from abc import abstractmethod
 from datetime import datetime
-from typing import TYPE_CHECKING, override
+from typing import override
 
+from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.objects import namespace_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 
 class NamespacedController(LevelTriggeredController):

@@ -9,25 +9,22 @@ Seen in Kubernetes v1.36.3 ``pkg/controller/nodelifecycle/node_lifecycle_control
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.conditions import (
     condition_of,
     pod_condition,
     set_condition,
 )
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
-from noderotation.simulator.cluster.objects import generation_of, name_of, namespace_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, generation_of, name_of, namespace_of, uid_of
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
 from noderotation.simulator.cluster.scheduling.taints import NOT_READY, UNREACHABLE, UNSCHEDULABLE
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import NODES, PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 QUARANTINE: Final = timedelta(seconds=40)
 _READINESS: Final = {"False": NOT_READY, "Unknown": UNREACHABLE}

@@ -5,14 +5,10 @@ Owns the words. Seen in Kubernetes v1.36.3 ``pkg/controller/controller_utils.go`
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
 
 from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
-from noderotation.simulator.cluster.objects import controller_ref, is_terminating
+from noderotation.simulator.cluster.objects import Obj, controller_ref, is_terminating
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 
 def priority_of(pod: Obj) -> int:

@@ -6,15 +6,12 @@ Owns the shapes. Seen in KWOK v0.8.0 ``kustomize/stage/pod/general/pod-create.ya
 
 from collections.abc import Collection
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from uuid import UUID
 
 from noderotation.simulator.cluster.controllers.conditions import pod_condition, set_condition
-from noderotation.simulator.cluster.objects import uid_of
+from noderotation.simulator.cluster.objects import Obj, uid_of
 from noderotation.simulator.cluster.store.identity import stamp
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 _CRASH_LOOP: Final = "CrashLoopBackOff"
 _BACK_OFF: Final = "ImagePullBackOff"

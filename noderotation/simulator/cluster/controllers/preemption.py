@@ -9,11 +9,12 @@ PodEligibleToPreemptOthers) and ``framework/preemption/preemption.go`` (pickOneN
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.controllers.conditions import condition_of
 from noderotation.simulator.cluster.controllers.podfacts import priority_of
 from noderotation.simulator.cluster.objects import (
+    Obj,
     is_terminating,
     labels_of,
     metadata_of,
@@ -28,9 +29,6 @@ from noderotation.simulator.cluster.scheduling.placement import (
     unavailable,
 )
 from noderotation.simulator.cluster.selectors import Selector, selector_from
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 BY_SCHEDULER: Final = "PreemptionByScheduler"
 NEVER: Final = "not eligible due to preemptionPolicy=Never."

@@ -6,17 +6,14 @@ Owns the status. Leaves the refusal of a Pod, for which the API server counts it
 """
 
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, override
+from typing import ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
-from noderotation.simulator.cluster.objects import namespace_of
+from noderotation.simulator.cluster.objects import Obj, namespace_of
 from noderotation.simulator.cluster.scheduling.resources import format_quantity
 from noderotation.simulator.cluster.store.kinds import PODS, RESOURCEQUOTAS
 from noderotation.simulator.cluster.store.quota import used_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 
 class Quotas(LevelTriggeredController):

@@ -9,7 +9,7 @@ longer selects, and adopts a Pod without a controller that it selects. Seen in K
 from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of
@@ -21,7 +21,9 @@ from noderotation.simulator.cluster.controllers.podfacts import (
     phase_of,
 )
 from noderotation.simulator.cluster.controllers.template import owner_reference, pod_from
+from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     controller_ref,
     generation_of,
@@ -37,10 +39,6 @@ from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import PODS, REPLICASETS
 from noderotation.simulator.cluster.store.patching import MERGE_PATCH
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.errors import ApiError
-    from noderotation.simulator.cluster.objects import Obj
 
 _DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 _PHASES: Final = {"Pending": 0, "Unknown": 1, "Running": 2}

@@ -8,13 +8,16 @@ to :mod:`noderotation.simulator.cluster.controllers.deployments`. Seen in Kubern
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.controllers.intorstring import Fenceposts, fenceposts
-from noderotation.simulator.cluster.objects import annotations_of, labels_of, metadata_of, name_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import (
+    Obj,
+    annotations_of,
+    labels_of,
+    metadata_of,
+    name_of,
+)
 
 HASH: Final = "pod-template-hash"
 DESIRED: Final = "deployment.kubernetes.io/desired-replicas"

@@ -13,9 +13,10 @@ again at each change; the real backoff of 1 to 10 s is not modelled.
 from collections.abc import Sequence
 from datetime import datetime
 from random import Random
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.conditions import (
     condition_of,
     pod_condition,
@@ -31,6 +32,7 @@ from noderotation.simulator.cluster.controllers.preemption import (
     may_not_preempt,
 )
 from noderotation.simulator.cluster.objects import (
+    Obj,
     generation_of,
     labels_of,
     metadata_of,
@@ -55,12 +57,8 @@ from noderotation.simulator.cluster.store.kinds import (
     PODS,
     STORAGE,
 )
+from noderotation.simulator.cluster.store.store import ObjectStore
 from noderotation.simulator.cluster.store.writing import BINDING
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
 
 SCHEDULED: Final = "PodScheduled"
 _NAME: Final = "default-scheduler"

@@ -8,7 +8,7 @@ processCondemned, updateStatefulSetAfterInvariantEstablished) and ``stateful_set
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.intorstring import scaled
@@ -21,6 +21,7 @@ from noderotation.simulator.cluster.controllers.podfacts import (
 )
 from noderotation.simulator.cluster.controllers.template import hash_of, pod_from
 from noderotation.simulator.cluster.objects import (
+    Obj,
     generation_of,
     is_terminating,
     labels_of,
@@ -30,9 +31,6 @@ from noderotation.simulator.cluster.objects import (
 )
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished
 from noderotation.simulator.cluster.store.kinds import PODS, STATEFULSETS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 REVISION: Final = "controller-revision-hash"
 _POD_NAME: Final = "statefulset.kubernetes.io/pod-name"

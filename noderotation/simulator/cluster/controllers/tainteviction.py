@@ -7,12 +7,13 @@ nothing has to be remembered; the real one counts from when it saw it.
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, override
+from typing import ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import pod_condition, set_condition
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.objects import (
+    Obj,
     generation_of,
     is_terminating,
     name_of,
@@ -22,9 +23,6 @@ from noderotation.simulator.cluster.objects import (
 from noderotation.simulator.cluster.scheduling.snapshot import node_name_of
 from noderotation.simulator.cluster.scheduling.taints import tolerations_for
 from noderotation.simulator.cluster.store.kinds import NODES, PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 
 class TaintEviction(LevelTriggeredController):

@@ -7,10 +7,11 @@ template; here it is a checksum of its JSON, in the same letters. Seen in Kubern
 """
 
 import json
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from zlib import crc32
 
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     labels_of,
     metadata_of,
@@ -19,9 +20,6 @@ from noderotation.simulator.cluster.objects import (
     uid_of,
 )
 from noderotation.simulator.cluster.store.identity import copied
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 _LETTERS: Final = "bcdfghjklmnpqrstvwxz2456789"
 

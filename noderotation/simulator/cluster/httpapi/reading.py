@@ -9,7 +9,7 @@ import re
 import threading
 from collections import OrderedDict
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from noderotation.simulator.cluster.httpapi.bodies import answer, listed
 from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request
@@ -18,9 +18,7 @@ from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.store.apierrors import RefusedError, bad_request
 from noderotation.simulator.cluster.store.eventconversion import from_stored, stored_kind
 from noderotation.simulator.cluster.store.queryselectors import Matcher, matcher_from
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 _KEPT: Final = 256
 _TOKEN: Final = re.compile(r"[0-9]+\.[0-9]+")

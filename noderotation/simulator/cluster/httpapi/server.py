@@ -11,7 +11,7 @@ from datetime import UTC
 from email.utils import format_datetime
 from functools import cached_property
 from http import HTTPStatus
-from typing import TYPE_CHECKING, NamedTuple, Self
+from typing import NamedTuple, Self
 
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.httpapi.bodies import (
@@ -35,9 +35,7 @@ from noderotation.simulator.cluster.httpapi.writing import Writer, is_dry_run
 from noderotation.simulator.cluster.objects import metadata_of
 from noderotation.simulator.cluster.store.apierrors import RefusedError, not_served
 from noderotation.simulator.cluster.store.eventconversion import served_versions
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 
 class Call(NamedTuple):

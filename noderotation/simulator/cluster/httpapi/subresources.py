@@ -7,7 +7,7 @@ pkg/registry/core/pod/storage/eviction.go and storage.go (BindingREST).
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 from noderotation.simulator.cluster.httpapi.bodies import success
 from noderotation.simulator.cluster.httpapi.httpserver import Answer
@@ -15,9 +15,7 @@ from noderotation.simulator.cluster.objects import Obj, name_of
 from noderotation.simulator.cluster.store.apierrors import bad_request, conflict
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 
 @dataclass(frozen=True, slots=True)

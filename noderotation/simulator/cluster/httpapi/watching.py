@@ -8,7 +8,7 @@ convertToWatchEvent), pkg/endpoints/handlers/watch.go.
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.httpapi.bodies import encoded, failure
 from noderotation.simulator.cluster.httpapi.httpserver import Request
@@ -18,9 +18,7 @@ from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
 from noderotation.simulator.cluster.store.apierrors import bad_request, too_old
 from noderotation.simulator.cluster.store.eventconversion import from_stored, stored_kind
 from noderotation.simulator.cluster.store.queryselectors import Matcher
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore, StoreEvent
+from noderotation.simulator.cluster.store.store import ObjectStore, StoreEvent
 
 _DEFAULT_SECONDS: Final = 1800.0
 _LOOK_AGAIN_SECONDS: Final = 0.5

@@ -5,7 +5,7 @@ pkg/endpoints/handlers (create.go, update.go, patch.go, delete.go).
 """
 
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.httpapi.bodies import (
@@ -40,9 +40,7 @@ from noderotation.simulator.cluster.store.eventconversion import (
     to_stored,
 )
 from noderotation.simulator.cluster.store.kinds import answers_with_the_deleted, is_custom
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 _PATCHES: Final = (
     patching.JSON_PATCH,

@@ -7,15 +7,12 @@ Works on a copy of the object, whoever calls it writes the status.
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.times import moment_of
-from noderotation.simulator.cluster.objects import generation_of, is_terminating, metadata_of
+from noderotation.simulator.cluster.objects import Obj, generation_of, is_terminating, metadata_of
 from noderotation.simulator.cluster.store.identity import stamp
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 OF_CLAIMS: Final = (names.LAUNCHED, names.REGISTERED, names.INITIALIZED)
 OF_POOLS: Final = ("ValidationSucceeded", "NodeClassReady")

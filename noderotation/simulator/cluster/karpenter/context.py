@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from random import Random
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controller import Pace
@@ -17,12 +17,9 @@ from noderotation.simulator.cluster.controllers.leveltriggered import varied
 from noderotation.simulator.cluster.karpenter.conditions import OF_CLAIMS, Conditions
 from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue
 from noderotation.simulator.cluster.karpenter.view import View
-from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.objects import Obj, name_of
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS
 from noderotation.simulator.cluster.store.store import ObjectStore
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 NOMINATION: Final = timedelta(seconds=20)
 """Twice the longest batch."""

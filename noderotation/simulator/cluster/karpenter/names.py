@@ -4,10 +4,9 @@ Owns the spelling. Seen in ``pkg/apis/v1/labels.go``, ``taints.go``, ``nodeclaim
 ``kwok/apis/v1alpha1/labels.go``.
 """
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj
 
 POOL: Final = "karpenter.sh/nodepool"
 CAPACITY_TYPE: Final = "karpenter.sh/capacity-type"

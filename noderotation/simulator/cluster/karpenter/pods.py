@@ -5,12 +5,14 @@ nodes, which are moved, which are evicted and which hold a drain up.
 """
 
 import contextlib
+from collections.abc import Iterable
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.times import deleted_at, moment_of, span_of
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     is_terminating,
     labels_of,
@@ -21,11 +23,6 @@ from noderotation.simulator.cluster.scheduling.nodeaffinity import heaviest_pref
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished
 from noderotation.simulator.cluster.scheduling.taints import tolerates
 from noderotation.simulator.cluster.selectors import selector_from
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from noderotation.simulator.cluster.objects import Obj
 
 STUCK_AFTER: Final = timedelta(minutes=1)
 """How long after its grace a terminating Pod still holds a drain up."""

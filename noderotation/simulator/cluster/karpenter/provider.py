@@ -14,7 +14,7 @@ is set, a new NodeClaim gets it as ``status.imageID``, and a NodeClaim with anot
 
 from collections.abc import Iterable
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -35,6 +35,7 @@ from noderotation.simulator.cluster.karpenter.view import (
     ready_condition,
 )
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     is_terminating,
     labels_of,
@@ -43,10 +44,7 @@ from noderotation.simulator.cluster.objects import (
 )
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import KWOKNODECLASSES, NODECLAIMS, NODES
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 _SYLLABLES: Final = (
     "throat",

@@ -5,13 +5,11 @@ adding to :mod:`noderotation.simulator.cluster.scheduling.resources`. Seen in th
 CPU, ``8182Mi`` memory, a NodePool's ``12Gi``.
 """
 
+from collections.abc import Iterable
 from decimal import Decimal
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.scheduling.resources import Amounts, format_quantity
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 _BINARY: Final = ("memory", "ephemeral-storage", "hugepages-")
 _SUFFIXES: Final = ("", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei")

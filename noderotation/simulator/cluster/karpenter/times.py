@@ -4,13 +4,10 @@ Owns reading them, and the spread of waiting times. Leaves writing times to the 
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.durations import canonical, nanoseconds, timedelta_of
-from noderotation.simulator.cluster.objects import metadata_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj, metadata_of
 
 NEVER: Final = "Never"
 

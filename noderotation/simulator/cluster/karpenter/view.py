@@ -8,11 +8,12 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from decimal import Decimal
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.conditions import condition_of, is_true
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     is_terminating,
     labels_of,
@@ -22,9 +23,6 @@ from noderotation.simulator.cluster.scheduling.resources import Amounts, amounts
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
 from noderotation.simulator.cluster.store.store import ObjectStore
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 ONE_NODE: Final[Amounts] = {"nodes": Decimal(1)}
 _EPHEMERAL: Final = (

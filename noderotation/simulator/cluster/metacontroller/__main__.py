@@ -8,15 +8,12 @@ import argparse
 import logging
 import signal
 import sys
+from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from types import FrameType
 
 from noderotation.simulator.cluster.metacontroller.clientgo.httpclient import HttpApiClient
 from noderotation.simulator.cluster.metacontroller.manager import WORKERS, ControllerManager
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from types import FrameType
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

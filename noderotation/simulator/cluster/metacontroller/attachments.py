@@ -6,10 +6,15 @@ attachments are never changed (OnDelete), terminating ones are left alone.
 
 import copy
 import json
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from noderotation.simulator.cluster.apiclient import ApiClient
 from noderotation.simulator.cluster.errors import ApiError, ClusterError, ManagementError
+from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
+from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
+from noderotation.simulator.cluster.metacontroller.customize import Grouped
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -21,14 +26,6 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
     uid_of,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from noderotation.simulator.cluster.apiclient import ApiClient
-    from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
-    from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
-    from noderotation.simulator.cluster.metacontroller.customize import Grouped
 
 CREATED_BY: Final = "metacontroller.k8s.io/decorator-controller"
 LAST_APPLIED: Final = "metacontroller.k8s.io/last-applied-configuration"

@@ -8,21 +8,19 @@ subresource, tried again on a conflict. Leaves the rest of a controller's life t
 """
 
 import logging
-from typing import TYPE_CHECKING, Final, override
+from typing import Final, override
 
+from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 from noderotation.simulator.cluster.errors import ApiError, ClusterError, InvalidControllerError
+from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
+from noderotation.simulator.cluster.metacontroller.parents import ParentKey
+from noderotation.simulator.cluster.metacontroller.parentupdate import Outcome
 from noderotation.simulator.cluster.metacontroller.syncloop import (
     ControllerContext,
     Hooks,
     SyncLoop,
 )
 from noderotation.simulator.cluster.objects import Obj, generation_of, name_of, namespace_of, uid_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.apiclient import ApiClient, Resource
-    from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
-    from noderotation.simulator.cluster.metacontroller.parents import ParentKey
-    from noderotation.simulator.cluster.metacontroller.parentupdate import Outcome
 
 TRIES: Final = 4
 """client-go's retry.DefaultBackoff; its pauses, 10 ms and more, are left out."""

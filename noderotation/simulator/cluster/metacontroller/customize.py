@@ -5,9 +5,15 @@ related objects by rule, and the matching of events by the object's old AND new 
 """
 
 import threading
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable
+from typing import Final
 
+from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.errors import ClusterError, HookCallError, RelatedNotSyncedError
+from noderotation.simulator.cluster.metacontroller.answers import RelatedRule
+from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
+from noderotation.simulator.cluster.metacontroller.clientgo.informer import Handler, Informer
+from noderotation.simulator.cluster.metacontroller.webhook import Hook
 from noderotation.simulator.cluster.objects import (
     Obj,
     generation_of,
@@ -18,15 +24,6 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
     uid_of,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from noderotation.simulator.cluster.apiclient import Resource
-    from noderotation.simulator.cluster.metacontroller.answers import RelatedRule
-    from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
-    from noderotation.simulator.cluster.metacontroller.clientgo.informer import Handler, Informer
-    from noderotation.simulator.cluster.metacontroller.webhook import Hook
 
 type Grouped = dict[str, dict[str, Obj]]
 """Objects by ``Kind.group/version``, then by ``namespace/name`` or ``name``."""

@@ -5,9 +5,13 @@ to :mod:`noderotation.simulator.cluster.metacontroller.syncloop`.
 """
 
 import logging
-from typing import TYPE_CHECKING, override
+from typing import override
 
 from noderotation.simulator.cluster.metacontroller.attachments import manage, observed, wanted
+from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
+from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
+from noderotation.simulator.cluster.metacontroller.customize import Grouped
+from noderotation.simulator.cluster.metacontroller.parents import ParentKey
 from noderotation.simulator.cluster.metacontroller.parentupdate import update_parent
 from noderotation.simulator.cluster.metacontroller.syncloop import (
     ControllerContext,
@@ -15,12 +19,6 @@ from noderotation.simulator.cluster.metacontroller.syncloop import (
     SyncLoop,
 )
 from noderotation.simulator.cluster.objects import Obj, is_same_version, is_terminating
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
-    from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
-    from noderotation.simulator.cluster.metacontroller.customize import Grouped
-    from noderotation.simulator.cluster.metacontroller.parents import ParentKey
 
 _log = logging.getLogger(__name__)
 

@@ -8,22 +8,19 @@ import base64
 import binascii
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 from noderotation.simulator.cluster.errors import InvalidControllerError
 from noderotation.simulator.cluster.metacontroller.answers import (
     decode_composite,
     decode_customize,
     decode_sync,
 )
+from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
 from noderotation.simulator.cluster.metacontroller.syncloop import Hooks
 from noderotation.simulator.cluster.metacontroller.webhook import Hook, HttpTransport
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.apiclient import ApiClient
-    from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
-    from noderotation.simulator.cluster.metacontroller.webhookspec import SecretKey, WebhookSpec
+from noderotation.simulator.cluster.metacontroller.webhookspec import SecretKey, WebhookSpec
 
 type Dial = Callable[[str, float, str], HttpTransport]
 """URL, time-out and Authorization header to the way there."""

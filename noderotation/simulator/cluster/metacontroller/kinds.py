@@ -3,19 +3,17 @@
 Owns where their objects are found, and which engine a controller gets.
 """
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.metacontroller.composite import Composite
+from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
 from noderotation.simulator.cluster.metacontroller.decorator import Decorator
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
-    from noderotation.simulator.cluster.metacontroller.syncloop import (
-        ControllerContext,
-        Hooks,
-        SyncLoop,
-    )
+from noderotation.simulator.cluster.metacontroller.syncloop import (
+    ControllerContext,
+    Hooks,
+    SyncLoop,
+)
 
 _VERSION: Final = "metacontroller.k8s.io/v1alpha1"
 DECORATORS: Final = Resource(

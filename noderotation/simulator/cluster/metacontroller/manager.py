@@ -8,9 +8,11 @@ can't be started gets a CreateError Event and is tried again.
 import logging
 import threading
 import time
+from collections.abc import Callable, Collection
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 from noderotation.simulator.cluster.errors import ClusterError
 from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
 from noderotation.simulator.cluster.metacontroller.clientgo.events import EventRecorder
@@ -23,11 +25,6 @@ from noderotation.simulator.cluster.metacontroller.hooks import connect
 from noderotation.simulator.cluster.metacontroller.kinds import CONTROLLERS, engine
 from noderotation.simulator.cluster.metacontroller.syncloop import ControllerContext
 from noderotation.simulator.cluster.objects import Obj, name_of
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
-
-    from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 
 type ControllerKey = tuple[str, str]
 """Kind and name."""

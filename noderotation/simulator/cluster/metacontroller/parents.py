@@ -4,8 +4,10 @@ Owns the selection by kind, labels and annotations, and the way from an attachme
 that owns it. Versions of a kind don't matter, group and kind do.
 """
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
+from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
+from noderotation.simulator.cluster.metacontroller.controllerspec import ParentRule
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -18,10 +20,6 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
     uid_of,
 )
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
-    from noderotation.simulator.cluster.metacontroller.controllerspec import ParentRule
 
 
 class ParentKey(NamedTuple):

@@ -5,9 +5,11 @@ changes. A conflict, or a parent that is gone, ends the sync before the attachme
 """
 
 import copy
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
+from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 from noderotation.simulator.cluster.errors import ApiError, ClusterError, ParentConflictError
+from noderotation.simulator.cluster.metacontroller.answers import SyncAnswer
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -15,10 +17,6 @@ from noderotation.simulator.cluster.objects import (
     name_of,
     namespace_of,
 )
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.apiclient import ApiClient, Resource
-    from noderotation.simulator.cluster.metacontroller.answers import SyncAnswer
 
 Outcome = Literal["unchanged", "updated", "stopped"]
 

@@ -8,9 +8,9 @@ fresh as the last step. Everything else is what :mod:`.manager` runs with thread
 import logging
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
 
 from noderotation.simulator.cluster.apiclient import Resource, WatchEvent
+from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.errors import ClusterError
 from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
 from noderotation.simulator.cluster.metacontroller.clientgo.events import EventRecorder
@@ -18,18 +18,12 @@ from noderotation.simulator.cluster.metacontroller.clientgo.informer import Hand
 from noderotation.simulator.cluster.metacontroller.controllerspec import read_controller
 from noderotation.simulator.cluster.metacontroller.hooks import Dial, connect
 from noderotation.simulator.cluster.metacontroller.kinds import CONTROLLERS, engine
-from noderotation.simulator.cluster.metacontroller.manager import is_same
-from noderotation.simulator.cluster.metacontroller.syncloop import ControllerContext
+from noderotation.simulator.cluster.metacontroller.manager import ControllerKey, is_same
+from noderotation.simulator.cluster.metacontroller.syncloop import ControllerContext, SyncLoop
 from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport
-from noderotation.simulator.cluster.objects import name_of
+from noderotation.simulator.cluster.objects import Obj, name_of
 from noderotation.simulator.cluster.store.client import StoreClient
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.metacontroller.manager import ControllerKey
-    from noderotation.simulator.cluster.metacontroller.syncloop import SyncLoop
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 _log = logging.getLogger(__name__)
 

@@ -7,9 +7,10 @@ tests drive it step by step; the threads that work on ``queue`` are in :mod:`.ma
 
 import logging
 from abc import ABC, abstractmethod
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
+from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 from noderotation.simulator.cluster.errors import (
     ClusterError,
     HookCallError,
@@ -18,25 +19,20 @@ from noderotation.simulator.cluster.errors import (
     StoppedError,
     TooManyRequestsError,
 )
+from noderotation.simulator.cluster.metacontroller.answers import RelatedRule, SyncAnswer
+from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
+from noderotation.simulator.cluster.metacontroller.clientgo.events import EventRecorder
+from noderotation.simulator.cluster.metacontroller.clientgo.informer import Handler, Informer
 from noderotation.simulator.cluster.metacontroller.clientgo.workqueue import WorkQueue
+from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
 from noderotation.simulator.cluster.metacontroller.customize import (
     AnswerCache,
     Grouped,
     RelatedObjects,
 )
 from noderotation.simulator.cluster.metacontroller.parents import ParentKey, Parents
+from noderotation.simulator.cluster.metacontroller.webhook import Hook
 from noderotation.simulator.cluster.objects import Obj, is_same_version
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from noderotation.simulator.cluster.apiclient import ApiClient, Resource
-    from noderotation.simulator.cluster.metacontroller.answers import RelatedRule, SyncAnswer
-    from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
-    from noderotation.simulator.cluster.metacontroller.clientgo.events import EventRecorder
-    from noderotation.simulator.cluster.metacontroller.clientgo.informer import Handler, Informer
-    from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
-    from noderotation.simulator.cluster.metacontroller.webhook import Hook
 
 _log = logging.getLogger(__name__)
 

@@ -8,24 +8,20 @@ times out is given up here and may go on running in the hook. Leaves the shapes 
 import math
 import threading
 import time
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import Final, Protocol
 
 import urllib3
 from pydantic_core import to_json
 
 from noderotation.simulator.cluster.errors import HookCallError, StoppedError, TooManyRequestsError
 from noderotation.simulator.cluster.metacontroller.clientgo.streams import cut_off
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
-    from noderotation.simulator.cluster.objects import Obj
-
+from noderotation.simulator.cluster.objects import Obj
 
 _HEADERS: Final = {
     "User-Agent": "Go-http-client/1.1",

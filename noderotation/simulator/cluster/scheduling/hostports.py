@@ -1,10 +1,9 @@
 """The ports of its Node that a Pod takes, as the scheduler's plugin NodePorts counts them."""
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj
 
 PORTS_TAKEN: Final = "node(s) didn't have free ports for the requested pod ports"
 

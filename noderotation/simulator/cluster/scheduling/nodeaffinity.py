@@ -6,12 +6,10 @@ Owns ``nodeSelector`` and node affinity; what preferred terms are worth is score
 """
 
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.selectors import Requirement
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 NODE_NAME_FIELD: Final = "metadata.name"
 """The one field that ``matchFields`` may name; as a requirement's key it means the Node's name."""

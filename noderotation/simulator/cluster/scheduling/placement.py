@@ -8,8 +8,9 @@ resources are not modelled, and nothing is scored. Seen in kube-scheduler v1.36.
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.scheduling.hostports import PORTS_TAKEN, are_taken, host_ports
 from noderotation.simulator.cluster.scheduling.nodeaffinity import (
     matches_node,
@@ -22,9 +23,6 @@ from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot, 
 from noderotation.simulator.cluster.scheduling.taints import tolerates, tolerates_unschedulable
 from noderotation.simulator.cluster.scheduling.topologyspread import NO_DOMAIN, Spread
 from noderotation.simulator.cluster.scheduling.volumes import OUT_OF_REACH
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 __all__ = ["Fitting", "Place", "Snapshot", "node_terms", "place_of", "refusal", "tolerates"]
 
@@ -79,8 +77,10 @@ class Fitting:
                 for name in missing
             )
             return FitResult(tuple(_insufficient(name) for name in missing), too_small)
-        if self._volumes and (why := self._snapshot.volumes.refusal(self._volumes, place, there)):
-            return FitResult((why,), why == OUT_OF_REACH)
+        if self._volumes:
+            why = self._snapshot.volumes.refusal(self._volumes, place.name, place.labels, there)
+            if why:
+                return FitResult((why,), why == OUT_OF_REACH)
         why = self._spread.refusal(place) or self._pod_affinity.refusal(place)
         return FitResult() if why is None else FitResult((why,), why in {NO_DOMAIN, AFFINITY_UNMET})
 

@@ -8,15 +8,12 @@ Seen in kube-scheduler v1.36.3 ``framework/plugins/interpodaffinity/filtering.go
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from noderotation.simulator.cluster.objects import labels_of, namespace_of
+from noderotation.simulator.cluster.objects import Obj, labels_of, namespace_of
 from noderotation.simulator.cluster.scheduling.podselector import pod_selector
+from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot
 from noderotation.simulator.cluster.selectors import Selector, selector_from
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot
 
 AFFINITY_UNMET: Final = "node(s) didn't match pod affinity rules"
 ANTI_AFFINITY_UNMET: Final = "node(s) didn't match pod anti-affinity rules"

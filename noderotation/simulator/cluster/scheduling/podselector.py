@@ -5,13 +5,8 @@ come from the Pod itself. Seen in Kubernetes v1.36.3: apimachinery ``LabelSelect
 ``pkg/registry/core/pod/strategy.go`` (applyMatchLabelKeysAndMismatchLabelKeys).
 """
 
-from typing import TYPE_CHECKING
-
-from noderotation.simulator.cluster.objects import labels_of
+from noderotation.simulator.cluster.objects import Obj, labels_of
 from noderotation.simulator.cluster.selectors import Requirement, Selector, selector_from
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 
 def pod_selector(constraint: Obj, pod: Obj) -> Selector | None:

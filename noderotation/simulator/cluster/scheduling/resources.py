@@ -10,10 +10,9 @@ import re
 from collections.abc import Iterable, Mapping
 from decimal import ROUND_UP, Context, Decimal
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj
 
 type Amounts = Mapping[str, Decimal]
 """Resource names with their amounts; one that isn't there is zero."""

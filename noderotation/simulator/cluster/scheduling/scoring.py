@@ -12,9 +12,10 @@ import math
 from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.objects import (
+    Obj,
     controller_ref,
     is_terminating,
     labels_of,
@@ -24,11 +25,8 @@ from noderotation.simulator.cluster.scheduling.nodeaffinity import matches_node,
 from noderotation.simulator.cluster.scheduling.podaffinity import preferred_anti_affinity
 from noderotation.simulator.cluster.scheduling.podselector import pod_selector
 from noderotation.simulator.cluster.scheduling.resources import requests_of
+from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot
 from noderotation.simulator.cluster.scheduling.taints import tolerates
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot
 
 _BEST: Final = 100
 _TAINTS, _AFFINITY, _SPREAD, _ANTI_AFFINITY = 3, 2, 2, 2

@@ -7,9 +7,9 @@ and ``backend/cache`` (what counts as being on a Node).
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from noderotation.simulator.cluster.objects import labels_of, name_of
+from noderotation.simulator.cluster.objects import Obj, labels_of, name_of
 from noderotation.simulator.cluster.scheduling.resources import (
     NOTHING,
     Amounts,
@@ -19,9 +19,6 @@ from noderotation.simulator.cluster.scheduling.resources import (
     total_of,
 )
 from noderotation.simulator.cluster.scheduling.volumes import Volumes
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
 """The label that the API server puts on each namespace."""

@@ -6,17 +6,14 @@ Owns the counts per domain and the skew. Seen in kube-scheduler v1.36.3
 
 from collections import Counter
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from noderotation.simulator.cluster.objects import is_terminating, labels_of, namespace_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, labels_of, namespace_of
 from noderotation.simulator.cluster.scheduling.nodeaffinity import Term, matches_node, node_terms
 from noderotation.simulator.cluster.scheduling.podselector import pod_selector
+from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot
 from noderotation.simulator.cluster.scheduling.taints import tolerates
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot
-    from noderotation.simulator.cluster.selectors import Selector
+from noderotation.simulator.cluster.selectors import Selector
 
 TOO_SKEWED: Final = "node(s) didn't match pod topology spread constraints"
 NO_DOMAIN: Final = f"{TOO_SKEWED} (missing required label)"

@@ -4,15 +4,11 @@ Owns what the scheduler's plugins VolumeBinding and NodeVolumeLimits check of cl
 Nothing binds a claim here: one that isn't bound holds no Pod back.
 """
 
-from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Final
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
 
-from noderotation.simulator.cluster.objects import name_of, namespace_of
+from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
 from noderotation.simulator.cluster.scheduling.nodeaffinity import matches_node, selector_terms
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
-    from noderotation.simulator.cluster.scheduling.snapshot import Place
 
 OUT_OF_REACH: Final = "node(s) didn't match PersistentVolume's node affinity"
 TOO_MANY_VOLUMES: Final = "node(s) exceed max volume count"
@@ -47,17 +43,19 @@ class Volumes:
         )
         return [self._bound[key] for key in keys if key in self._bound]
 
-    def refusal(self, wanted: Sequence[Obj], place: Place, there: Iterable[Obj]) -> str | None:
+    def refusal(
+        self, wanted: Sequence[Obj], node: str, labels: Mapping[str, str], there: Iterable[Obj]
+    ) -> str | None:
         """Return why these volumes can't be had beside those of the Pods that are there."""
         attached = _attachments(volume for pod in there for volume in self.of(pod))
         new = _attachments(wanted) - attached
         for driver, _ in new:
-            limit = self._limits.get((place.name, driver))
+            limit = self._limits.get((node, driver))
             if limit is not None and sum(one == driver for one, _ in attached | new) > limit:
                 return TOO_MANY_VOLUMES
         for volume in wanted:
             required = volume["spec"].get("nodeAffinity", {}).get("required")
-            if required and not matches_node(selector_terms(required), place.labels, place.name):
+            if required and not matches_node(selector_terms(required), labels, node):
                 return OUT_OF_REACH
         return None
 

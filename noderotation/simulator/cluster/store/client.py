@@ -6,7 +6,7 @@ change what they get, and watches that block in real time.
 
 import threading
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Listing, Resource, WatchEvent
 from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of, uid_of
@@ -18,9 +18,7 @@ from noderotation.simulator.cluster.store.eventconversion import (
     to_stored,
 )
 from noderotation.simulator.cluster.store.identity import copied
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.store.store import ObjectStore
 
 _LOOK_AGAIN_SECONDS: Final = 0.1
 

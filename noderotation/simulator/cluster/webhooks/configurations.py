@@ -7,16 +7,14 @@ v0.36.3 ``pkg/admission/plugin/webhook/predicates`` and api v0.36.3 ``admissionr
 from collections.abc import Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.objects import Obj, labels_of
 from noderotation.simulator.cluster.selectors import EVERYTHING, Selector, selector_from
 from noderotation.simulator.cluster.store.kinds import NAMESPACES, VALIDATINGWEBHOOKCONFIGURATIONS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
-    from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
+from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 
 ANY: Final = "*"
 _UNASKED: Final = "admissionregistration.k8s.io"

@@ -8,19 +8,17 @@ are called at once, here one after the other.
 import logging
 from functools import partial
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from uuid import UUID, uuid5
 
 from noderotation.simulator.cluster.errors import ApiError, HookCallError
 from noderotation.simulator.cluster.metacontroller.hooks import Dial
 from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport
 from noderotation.simulator.cluster.store.apierrors import bad_request
+from noderotation.simulator.cluster.store.store import ObjectStore
 from noderotation.simulator.cluster.webhooks.configurations import Webhook, webhooks_about
+from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 from noderotation.simulator.cluster.webhooks.review import Answer, AnswerError, read_answer, review
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.store.store import ObjectStore
-    from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 
 type Services = dict[tuple[str, str, int], str]
 """(namespace, name, port) of a Service to the URL where somebody stands for it on loopback.

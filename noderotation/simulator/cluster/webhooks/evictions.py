@@ -6,8 +6,9 @@ Owns that order, and an Eviction as webhooks see it. Leaves the budget and the d
 """
 
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.eviction import evict
 from noderotation.simulator.cluster.httpapi.subresources import (
     Subresource,
@@ -15,17 +16,14 @@ from noderotation.simulator.cluster.httpapi.subresources import (
     evictions,
 )
 from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.store.store import ObjectStore
+from noderotation.simulator.cluster.webhooks.dispatcher import Dispatcher
 from noderotation.simulator.cluster.webhooks.request import (
     AdmissionRequest,
     Group,
     manager_of,
     with_managed_fields,
 )
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.clock import VirtualClock
-    from noderotation.simulator.cluster.store.store import ObjectStore
-    from noderotation.simulator.cluster.webhooks.dispatcher import Dispatcher
 
 EVICTION: Final = Group("policy", "v1", "Eviction")
 PODS: Final = Group("", "v1", "pods")

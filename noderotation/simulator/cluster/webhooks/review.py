@@ -10,13 +10,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from http import HTTPStatus
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.store.apierrors import RefusedError
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.webhooks.request import AdmissionRequest, Group
+from noderotation.simulator.cluster.webhooks.request import AdmissionRequest, Group
 
 KIND: Final = "AdmissionReview"
 VERSION: Final = "admission.k8s.io/v1"

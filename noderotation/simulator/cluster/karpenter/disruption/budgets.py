@@ -8,18 +8,15 @@ Owns ``spec.disruption.budgets``: numbers or percentages, reasons, schedules. Se
 from collections import Counter
 from collections.abc import Iterable
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.cron import cron_from
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.conditions import is_true
 from noderotation.simulator.cluster.karpenter.nodepool.template import disruption_of
 from noderotation.simulator.cluster.karpenter.times import span_of
-from noderotation.simulator.cluster.objects import name_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.karpenter.view import Machine
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.karpenter.view import Machine
+from noderotation.simulator.cluster.objects import Obj, name_of
 
 UNBOUNDED: Final = 2**31 - 1
 _HUNDRED: Final = 100

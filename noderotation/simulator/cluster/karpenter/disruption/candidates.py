@@ -8,7 +8,6 @@ go, a Pod expected there, a disruption under way. Seen in ``disruption/types.go`
 from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.context import Context
@@ -22,10 +21,7 @@ from noderotation.simulator.cluster.karpenter.pods import (
 )
 from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.view import Machine
-from noderotation.simulator.cluster.objects import name_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj, name_of
 
 _BASE_COST = 1.0
 

@@ -8,7 +8,7 @@ Owns the queue, which lives in Karpenter's memory: what is lost with it is undon
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -19,12 +19,9 @@ from noderotation.simulator.cluster.karpenter.provider import drop_taint
 from noderotation.simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan
 from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
-from noderotation.simulator.cluster.objects import is_terminating, name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of, uid_of
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import EVENTS, NODECLAIMS, NODES
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 LONGEST_WAIT: Final = timedelta(minutes=10)
 

@@ -8,7 +8,8 @@ are never replaced by spot ones (the feature is off by default).
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from datetime import datetime
+from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.disruption.candidates import Candidate
@@ -17,12 +18,7 @@ from noderotation.simulator.cluster.karpenter.pods import is_provisionable
 from noderotation.simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan
 from noderotation.simulator.cluster.karpenter.provisioning.offers import Offer, worst_launch_price
 from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans, Prospect
-from noderotation.simulator.cluster.objects import uid_of
-
-if TYPE_CHECKING:
-    from datetime import datetime
-
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj, uid_of
 
 MOST_AT_ONCE: Final = 100
 

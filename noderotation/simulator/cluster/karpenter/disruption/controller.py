@@ -8,7 +8,7 @@ at once after a command), and that a consolidation is looked at again after 15 s
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -29,7 +29,7 @@ from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, next_tick
 from noderotation.simulator.cluster.karpenter.times import NEVER
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
-from noderotation.simulator.cluster.objects import is_terminating, labels_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, labels_of
 from noderotation.simulator.cluster.store.kinds import (
     NODECLAIMS,
     NODEPOOLS,
@@ -37,9 +37,6 @@ from noderotation.simulator.cluster.store.kinds import (
     PODDISRUPTIONBUDGETS,
     PODS,
 )
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 PERIOD: Final = timedelta(seconds=10)
 SECOND_LOOK: Final = timedelta(seconds=15)

@@ -8,7 +8,6 @@ Owns the decisions, pure. Leaves the calls to
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
 
 from noderotation.simulator.cluster.karpenter.pods import (
     STUCK_AFTER,
@@ -20,10 +19,7 @@ from noderotation.simulator.cluster.karpenter.pods import (
     protected_until,
 )
 from noderotation.simulator.cluster.karpenter.times import deleted_at
-from noderotation.simulator.cluster.objects import is_terminating
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj, is_terminating
 
 _A_SECOND = timedelta(seconds=1)
 

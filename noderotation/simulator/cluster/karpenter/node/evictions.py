@@ -7,17 +7,14 @@ Owns the backoff: 100 ms, doubling to 10 s. Leaves whether it may go to the evic
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.eviction import evict
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
-from noderotation.simulator.cluster.objects import name_of, namespace_of, uid_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
+from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of, uid_of
 
 FIRST_DELAY: Final = timedelta(milliseconds=100)
 LAST_DELAY: Final = timedelta(seconds=10)

@@ -9,7 +9,7 @@ instance is gone.
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.errors import ApiError
@@ -27,6 +27,7 @@ from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, Time
 from noderotation.simulator.cluster.karpenter.times import moment_of
 from noderotation.simulator.cluster.karpenter.view import ready_condition
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     is_terminating,
     labels_of,
@@ -36,9 +37,6 @@ from noderotation.simulator.cluster.objects import (
     uid_of,
 )
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 MIN_DRAIN: Final = timedelta(seconds=5)
 """How long a drain lasts at least, for Pods that were bound before the taint was seen."""

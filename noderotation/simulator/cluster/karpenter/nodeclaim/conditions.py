@@ -5,7 +5,7 @@ Owns these marks; they are what disruption later goes by. Seen in
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -24,6 +24,7 @@ from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.times import moment_of, span_of
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     is_terminating,
     labels_of,
@@ -40,9 +41,6 @@ from noderotation.simulator.cluster.store.kinds import (
     NODES,
     PODS,
 )
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 POD_EVENTS_APART: Final = timedelta(seconds=10)
 PROVIDER_DRIFT: Final = "sandbox.noderotation.io/provider-drift"

@@ -6,7 +6,7 @@ Owns both reasons for which Karpenter deletes a NodeClaim without asking anybody
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -15,11 +15,8 @@ from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodepool.template import is_managed_claim, spec_of
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, next_tick
 from noderotation.simulator.cluster.karpenter.times import created_at, span_of
-from noderotation.simulator.cluster.objects import is_terminating, name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of, uid_of
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 SEARCH_PERIOD: Final = timedelta(minutes=2)
 

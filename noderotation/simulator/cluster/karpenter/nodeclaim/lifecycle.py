@@ -6,7 +6,7 @@ to :mod:`noderotation.simulator.cluster.karpenter.node.termination`. Seen in
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -24,6 +24,7 @@ from noderotation.simulator.cluster.karpenter.provider import (
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, Timers
 from noderotation.simulator.cluster.karpenter.view import is_ephemeral
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     is_terminating,
     labels_of,
@@ -32,9 +33,6 @@ from noderotation.simulator.cluster.objects import (
 )
 from noderotation.simulator.cluster.scheduling.resources import amounts_of
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 REGISTRATION_TIMEOUT: Final = timedelta(minutes=15)
 

@@ -4,7 +4,7 @@ Seen in ``pkg/controllers/nodeclaim/lifecycle/controller.go`` (finalize) and the
 """
 
 from datetime import datetime
-from typing import TYPE_CHECKING, ClassVar, override
+from typing import ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -16,12 +16,15 @@ from noderotation.simulator.cluster.karpenter.provider import Provider
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, Timers
 from noderotation.simulator.cluster.karpenter.times import deleted_at, span_of
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
-from noderotation.simulator.cluster.objects import annotations_of, is_terminating, name_of, uid_of
+from noderotation.simulator.cluster.objects import (
+    Obj,
+    annotations_of,
+    is_terminating,
+    name_of,
+    uid_of,
+)
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 
 class ClaimTermination(Reconciler):

@@ -5,16 +5,13 @@ Owns the last four outcomes of each pool, in memory, and the condition that foll
 """
 
 from collections import deque
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.conditions import OF_POOLS, Conditions
 from noderotation.simulator.cluster.karpenter.context import Context
-from noderotation.simulator.cluster.objects import labels_of, metadata_of, name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, labels_of, metadata_of, name_of, uid_of
 from noderotation.simulator.cluster.store.kinds import NODEPOOLS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 HEALTHY: Final = "NodeRegistrationHealthy"
 _REMEMBERED: Final = 4

@@ -9,7 +9,7 @@ so on the real one a static pool must name them; here anything that the pool all
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -26,11 +26,8 @@ from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.times import created_at, span_of
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
-from noderotation.simulator.cluster.objects import is_terminating, labels_of, name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, labels_of, name_of, uid_of
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 FULL_AGAIN: Final = timedelta(seconds=30)
 """How long it waits when the pool's limit on nodes is reached."""

@@ -6,7 +6,7 @@ registrationhealth, counter) and the recorded rotation.
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -18,6 +18,7 @@ from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.quantities import resource_list
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, next_tick
 from noderotation.simulator.cluster.objects import (
+    Obj,
     annotations_of,
     generation_of,
     is_terminating,
@@ -25,9 +26,6 @@ from noderotation.simulator.cluster.objects import (
 )
 from noderotation.simulator.cluster.scheduling.resources import ZERO
 from noderotation.simulator.cluster.store.kinds import KWOKNODECLASSES, NODECLAIMS, NODEPOOLS, NODES
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 COUNT_PERIOD: Final = timedelta(seconds=5)
 _COUNTED: Final = ("cpu", "memory", "pods", "ephemeral-storage", "nodes")

@@ -8,15 +8,12 @@ alone. Leaves instance types to :mod:`noderotation.simulator.cluster.karpenter.p
 import hashlib
 import json
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.times import NEVER, canonical_span
-from noderotation.simulator.cluster.objects import name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, name_of, uid_of
 from noderotation.simulator.cluster.store.identity import copied
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 _CLASS_GROUP: Final = "karpenter.kwok.sh"
 _CLASS_KIND: Final = "KWOKNodeClass"

@@ -11,9 +11,10 @@ that the next Pod can be counted against it; Karpenter keeps them open for anti-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
+from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue
 from noderotation.simulator.cluster.karpenter.nodepool.template import (
     claim_from,
     is_static,
@@ -28,7 +29,7 @@ from noderotation.simulator.cluster.karpenter.provisioning.offers import (
     requirements_from,
 )
 from noderotation.simulator.cluster.karpenter.quantities import least_common, resource_list
-from noderotation.simulator.cluster.objects import labels_of, name_of, namespace_of
+from noderotation.simulator.cluster.objects import Obj, labels_of, name_of, namespace_of
 from noderotation.simulator.cluster.scheduling.nodeaffinity import matches_node, node_terms
 from noderotation.simulator.cluster.scheduling.placement import Fitting, Place, Snapshot
 from noderotation.simulator.cluster.scheduling.podselector import pod_selector
@@ -39,10 +40,6 @@ from noderotation.simulator.cluster.scheduling.resources import (
     total_of,
 )
 from noderotation.simulator.cluster.scheduling.taints import tolerates
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue
-    from noderotation.simulator.cluster.objects import Obj
 
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _MOST_TYPES: Final = 600

@@ -6,7 +6,7 @@ no other one asks, or after ten. Each of them asks again every ten seconds. Seen
 """
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, ClassVar, Final, override
+from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
@@ -14,11 +14,8 @@ from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.pods import is_provisionable
 from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
-from noderotation.simulator.cluster.objects import resource_version_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, resource_version_of, uid_of
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 IDLE: Final = timedelta(seconds=1)
 LONGEST: Final = timedelta(seconds=10)

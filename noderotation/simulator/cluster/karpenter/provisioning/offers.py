@@ -9,15 +9,13 @@ values. Seen in ``provisioning/scheduling/nodeclaim.go`` (filterInstanceTypesByR
 import itertools
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue, InstanceType, Offering
+from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.scheduling.nodeaffinity import requirement_holds
 from noderotation.simulator.cluster.selectors import Requirement
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 WELL_KNOWN: Final = frozenset(
     {

@@ -7,7 +7,7 @@ that will have to move. Seen in ``provisioning/provisioner.go`` (Schedule, NewSc
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.karpenter import names
@@ -26,6 +26,7 @@ from noderotation.simulator.cluster.karpenter.provisioning.claimplan import Clai
 from noderotation.simulator.cluster.karpenter.provisioning.simulation import Plan, Simulation
 from noderotation.simulator.cluster.karpenter.view import Machine
 from noderotation.simulator.cluster.objects import (
+    Obj,
     is_terminating,
     labels_of,
     metadata_of,
@@ -42,9 +43,6 @@ from noderotation.simulator.cluster.store.kinds import (
     PODDISRUPTIONBUDGETS,
     STORAGE,
 )
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 # The letters of apimachinery's rand.String, as the API server generates names.
 _LETTERS: Final = "bcdfghjklmnpqrstvwxz2456789"

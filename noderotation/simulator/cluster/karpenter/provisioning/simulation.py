@@ -11,7 +11,6 @@ from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
-from typing import TYPE_CHECKING
 
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.nodepool.template import spec_of
@@ -24,7 +23,7 @@ from noderotation.simulator.cluster.karpenter.provisioning.claimplan import (
 from noderotation.simulator.cluster.karpenter.provisioning.offers import Offer
 from noderotation.simulator.cluster.karpenter.quantities import greatest, without_debts
 from noderotation.simulator.cluster.karpenter.view import Machine, using
-from noderotation.simulator.cluster.objects import metadata_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, metadata_of, uid_of
 from noderotation.simulator.cluster.scheduling.nodeaffinity import (
     matches_node,
     node_terms,
@@ -40,9 +39,6 @@ from noderotation.simulator.cluster.scheduling.resources import (
 )
 from noderotation.simulator.cluster.scheduling.taints import tolerates
 from noderotation.simulator.cluster.scheduling.volumes import Volumes
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.objects import Obj
 
 _ZERO = Decimal(0)
 

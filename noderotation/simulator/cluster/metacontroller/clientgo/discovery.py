@@ -5,14 +5,10 @@ found without a restart.
 """
 
 import threading
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
+from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 from noderotation.simulator.cluster.errors import ApiError, UnknownResourceError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 
 
 class Discovery:

@@ -6,11 +6,12 @@ new ones an object (one more each 5 minutes). An Event that can't be written nev
 
 import logging
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.apiclient import ApiClient, Resource
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -19,11 +20,6 @@ from noderotation.simulator.cluster.objects import (
     resource_version_of,
     uid_of,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from noderotation.simulator.cluster.apiclient import ApiClient
 
 EVENTS: Final = Resource("v1", "events", "Event", namespaced=True)
 _COMPONENT: Final = "metacontroller"

@@ -6,8 +6,9 @@ Owns paths, authentication, error bodies and the watch stream. Implements
 
 import json
 import threading
+from collections.abc import Iterator
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import requests
 
@@ -15,9 +16,6 @@ from noderotation.simulator.cluster.apiclient import Listing, Resource, WatchEve
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.metacontroller.clientgo.streams import cut_off
 from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of, uid_of
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 _HEADERS: Final = {
     # The part before the slash becomes the field manager of what we write.

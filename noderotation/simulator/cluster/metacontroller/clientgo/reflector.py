@@ -7,15 +7,13 @@ server has forgotten (410) begins with a new list.
 
 import logging
 import threading
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from noderotation.simulator.cluster.apiclient import ApiClient, Watch
 from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
+from noderotation.simulator.cluster.metacontroller.clientgo.threads import ThreadGroup
 from noderotation.simulator.cluster.objects import resource_version_of
-
-if TYPE_CHECKING:
-    from noderotation.simulator.cluster.apiclient import ApiClient, Watch
-    from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
-    from noderotation.simulator.cluster.metacontroller.clientgo.threads import ThreadGroup
 
 _FIRST_PAUSE: Final = 0.05
 _LONGEST_PAUSE: Final = 5.0

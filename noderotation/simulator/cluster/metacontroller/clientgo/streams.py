@@ -7,10 +7,8 @@ that waits in it, shutting its connection down does.
 import os
 import socket
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from urllib3 import BaseHTTPResponse
+from urllib3 import BaseHTTPResponse
 
 
 def cut_off(response: BaseHTTPResponse) -> None:

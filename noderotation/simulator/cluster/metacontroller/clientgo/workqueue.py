@@ -9,11 +9,8 @@ import heapq
 import itertools
 import threading
 from collections import deque
-from typing import TYPE_CHECKING, Final
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable
-
+from collections.abc import Callable, Hashable
+from typing import Final
 
 BASE_DELAY: Final = 0.005
 MAX_DELAY: Final = 1000.0
