@@ -68,7 +68,7 @@ class DirectTransport(HttpTransport):
             headers=self._headers,
             buffered=True,
         )
-        return Reply(answer.status_code, answer.data, answer.headers.get("Retry-After", ""))
+        return Reply(answer.status_code, answer.data)
 
 
 def hook_settings(folder: Path, token: str, given: Mapping[str, str]) -> Settings:

@@ -15,15 +15,6 @@ class HookCallError(ClusterError):
     """The hook could not be reached, did not answer 200 in time, or answered nonsense."""
 
 
-class TooManyRequestsError(ClusterError):
-    """The hook answered 429: no Event, no backoff, asked again after the time it named."""
-
-    def __init__(self, after_seconds: int) -> None:
-        """Remember the whole seconds of Retry-After; 0 when it named none."""
-        super().__init__(f"Too many request, it will be resync after: {after_seconds}")
-        self.after_seconds = after_seconds
-
-
 class RelatedNotSyncedError(ClusterError):
     """A related kind's first list isn't there yet: backoff, but no Event."""
 

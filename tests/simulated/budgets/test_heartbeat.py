@@ -55,7 +55,7 @@ def test_status_begins_with_the_standstill(
     if dead == "Metacontroller":
         running.uninstall()
     elif dead == "the hook server":
-        monkeypatch.setattr(running, "call_hook", lambda *_: Reply(503, b"", ""))
+        monkeypatch.setattr(running, "call_hook", lambda *_: Reply(503, b""))
     else:
         running.api.delete("DecoratorController", "node-rotation")
     running.pause(200)

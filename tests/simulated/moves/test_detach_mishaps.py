@@ -73,7 +73,7 @@ class Crashing(TwinStage):
             return super().call_hook(path, body)
         except _Killed:
             self.replicas[0] = Replica(self)
-            return Reply(502, b"", "")
+            return Reply(502, b"")
 
 
 def _stops_a_pod(request: transport.Request) -> bool:

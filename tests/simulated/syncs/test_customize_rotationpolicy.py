@@ -77,7 +77,7 @@ def test_a_policy_without_spec_gets_its_status_too() -> None:
 
 def test_metacontroller_understands_the_answer() -> None:
     body = customize(json.dumps(request({"matchLabels": {"a": "b"}})).encode())
-    policies, pools = decode_customize(body, strict=True)
+    policies, pools = decode_customize(body)
     assert policies.labels is None
     assert pools.labels is not None
     assert pools.labels != EVERYTHING

@@ -13,7 +13,7 @@ from pathlib import Path
 from types import FrameType
 
 from noderotation.simulator.cluster.metacontroller.clientgo.httpclient import HttpApiClient
-from noderotation.simulator.cluster.metacontroller.manager import WORKERS, ControllerManager
+from noderotation.simulator.cluster.metacontroller.manager import ControllerManager
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -27,7 +27,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     )
     token = options.token_file.read_text(encoding="utf-8").strip() if options.token_file else ""
     api = HttpApiClient(options.server, token=token, ca_file=options.ca_file)
-    manager = ControllerManager(api, options.controller, workers=options.workers)
+    manager = ControllerManager(api, options.controller)
 
     def end(_signal: int, _frame: FrameType | None) -> None:
         manager.ended.set()
@@ -54,7 +54,6 @@ def _parser() -> argparse.ArgumentParser:
         metavar="NAME",
         help="run only this controller (may be repeated; default: all)",
     )
-    parser.add_argument("--workers", type=int, default=WORKERS, help="syncs at the same time")
     return parser
 
 

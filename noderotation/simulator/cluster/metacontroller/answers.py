@@ -1,8 +1,7 @@
 """What a hook may answer, decoded as strictly as Metacontroller does.
 
-Owns the shapes of the sync and customize answers of hook API v2. In strict mode (the default of v2)
-an unknown field or a field given twice is an error, and nothing of the answer is applied; in loose
-mode only wrong types are.
+Owns the shapes of the sync and customize answers of hook API v2. In strict mode (the default of v2, and
+the only one here) an unknown field or a field given twice is an error, and nothing of the answer is applied.
 """
 
 import json
@@ -53,9 +52,9 @@ class RelatedRule:
     names: tuple[str, ...]
 
 
-def decode_sync(body: bytes, *, strict: bool) -> SyncAnswer:
+def decode_sync(body: bytes) -> SyncAnswer:
     """Return the sync answer in a body, or raise HookCallError."""
-    answer = _Decoder("sync", strict=strict).document(body, _SYNC_FIELDS)
+    answer = _document("sync", body, _SYNC_FIELDS)
     attachments = _listed(answer, "attachments")
     for attachment in attachments:
         if not isinstance(attachment, dict) or not _text(attachment, "kind"):
@@ -70,13 +69,13 @@ def decode_sync(body: bytes, *, strict: bool) -> SyncAnswer:
     )
 
 
-def decode_composite(body: bytes, *, strict: bool) -> SyncAnswer:
+def decode_composite(body: bytes) -> SyncAnswer:
     """Return a CompositeController's sync answer, or raise HookCallError; no status is an empty one.
 
     ``children`` absent, null and [] are all none; others are not built. Source: Metacontroller's
     ``pkg/controller/composite`` (api/v2/hooks.go, and updateParentStatus in controller.go).
     """
-    answer = _Decoder("sync", strict=strict).document(body, _COMPOSITE_FIELDS)
+    answer = _document("sync", body, _COMPOSITE_FIELDS)
     if _listed(answer, "children"):
         raise HookCallError("children of a CompositeController are not built")
     _flag(answer, "finalized")
@@ -89,33 +88,32 @@ def decode_composite(body: bytes, *, strict: bool) -> SyncAnswer:
     )
 
 
-def decode_customize(body: bytes, *, strict: bool) -> tuple[RelatedRule, ...]:
+def decode_customize(body: bytes) -> tuple[RelatedRule, ...]:
     """Return the related rules in a body, or raise HookCallError."""
-    decoder = _Decoder("customize", strict=strict)
-    answer = decoder.document(body, frozenset({"relatedResources"}))
+    answer = _document("customize", body, frozenset({"relatedResources"}))
     rules = []
     for rule in _listed(answer, "relatedResources"):
         if not isinstance(rule, dict):
             raise HookCallError(f"can't unmarshal: a related rule is no object: {rule!r:.200}")
-        decoder.check(rule, _RULE_FIELDS)
+        _check("customize", rule, _RULE_FIELDS)
         if rule.get("namespaceSelector") is not None:
             raise HookCallError("namespaceSelector in a related rule is not built")
-        rules.append(_rule(decoder, rule))
+        rules.append(_rule(rule))
     return tuple(rules)
 
 
-def _rule(decoder: _Decoder, rule: Obj) -> RelatedRule:
+def _rule(rule: Obj) -> RelatedRule:
     spec = _mapping(rule, "labelSelector")
     names = _listed(rule, "names")
     if not all(isinstance(name, str) for name in names):
         raise HookCallError("can't unmarshal: names of a related rule must be strings")
     if spec is not None:
-        decoder.check(spec, _SELECTOR_FIELDS)
+        _check("customize", spec, _SELECTOR_FIELDS)
         _changes(spec, "matchLabels")
         for expression in _listed(spec, "matchExpressions"):
             if not isinstance(expression, dict):
                 raise HookCallError("can't unmarshal: a match expression is no object")
-            decoder.check(expression, _EXPRESSION_FIELDS)
+            _check("customize", expression, _EXPRESSION_FIELDS)
     try:
         labels = None if spec is None else selector_from(spec)
     except (ValueError, TypeError) as error:
@@ -147,50 +145,41 @@ def _refuse_constant(name: str) -> None:
     raise ValueError(f"invalid character in literal {name}")
 
 
-class _Decoder:
-    """Reads one body; ``kind`` is the hook, for messages."""
+def _document(hook: str, body: bytes, fields: frozenset[str]) -> Obj:
+    """Return the object in a body; JSON null counts as an empty one. ``hook`` is named in messages."""
+    failed = f"can't unmarshal webhookResponse (version: v2, type: {hook})"
+    try:
+        answer = json.loads(
+            body.decode("utf-8", "replace"),
+            object_pairs_hook=_pairs,
+            parse_constant=_refuse_constant,
+        )
+    except (ValueError, RecursionError) as error:
+        raise HookCallError(f"{failed}: {error}") from error
+    if answer is None:
+        return {}
+    if not isinstance(answer, dict):
+        raise HookCallError(f"{failed}: no object")
+    _check(hook, answer, fields)
+    for value in answer.values():
+        _check(hook, value, None)
+    return answer
 
-    def __init__(self, kind: str, *, strict: bool) -> None:
-        self._kind = kind
-        self._strict = strict
 
-    def document(self, body: bytes, fields: frozenset[str]) -> Obj:
-        """Return the object in a body; JSON null counts as an empty one."""
-        try:
-            answer = json.loads(
-                body.decode("utf-8", "replace"),
-                object_pairs_hook=_pairs,
-                parse_constant=_refuse_constant,
-            )
-        except (ValueError, RecursionError) as error:
-            raise HookCallError(
-                f"can't unmarshal webhookResponse (version: v2, type: {self._kind}): {error}"
-            ) from error
-        if answer is None:
-            return {}
-        if not isinstance(answer, dict):
-            raise HookCallError(
-                f"can't unmarshal webhookResponse (version: v2, type: {self._kind}): no object"
-            )
-        self.check(answer, fields)
-        for value in answer.values():
-            self.check(value, None)
-        return answer
-
-    def check(self, value: object, fields: frozenset[str] | None) -> None:
-        """Refuse unknown and repeated fields; ``fields`` None allows any."""
-        if not self._strict or not isinstance(value, _Pairs):
-            return
-        unknown = () if fields is None else sorted(value.keys() - fields)
-        problems = [
-            *(f'unknown field "{name}"' for name in unknown),
-            *(f'duplicate field "{name}"' for name in value.twice),
-        ]
-        if problems:
-            raise HookCallError(
-                f"strict validation failed for v2 webhookResponse (type: {self._kind}, mode: strict): "
-                + ", ".join(problems)
-            )
+def _check(hook: str, value: object, fields: frozenset[str] | None) -> None:
+    """Refuse unknown and repeated fields; ``fields`` None allows any."""
+    if not isinstance(value, _Pairs):
+        return
+    unknown = () if fields is None else sorted(value.keys() - fields)
+    problems = [
+        *(f'unknown field "{name}"' for name in unknown),
+        *(f'duplicate field "{name}"' for name in value.twice),
+    ]
+    if problems:
+        raise HookCallError(
+            f"strict validation failed for v2 webhookResponse (type: {hook}, mode: strict): "
+            + ", ".join(problems)
+        )
 
 
 def _wrong(name: str, expected: str) -> HookCallError:

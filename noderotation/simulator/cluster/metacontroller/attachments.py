@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import ApiClient
+from noderotation.simulator.cluster.controllers.template import owner_reference
 from noderotation.simulator.cluster.errors import ApiError, ClusterError, ManagementError
 from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
 from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
@@ -121,13 +122,6 @@ def as_created(parent: Obj, desired: Obj) -> Obj:
     metadata["annotations"][LAST_APPLIED] = asked_for.translate(_ESCAPED)
     metadata["ownerReferences"] = [
         *(metadata.get("ownerReferences") or []),
-        {
-            "apiVersion": parent["apiVersion"],
-            "kind": parent["kind"],
-            "name": name_of(parent),
-            "uid": uid_of(parent),
-            "controller": True,
-            "blockOwnerDeletion": True,
-        },
+        owner_reference(parent),
     ]
     return created

@@ -71,31 +71,28 @@ class ControllerSpec:
 def read_controller(obj: Obj) -> ControllerSpec:
     """Return the spec of a controller of either kind, or raise InvalidControllerError."""
     try:
+        spec: Obj = obj.get("spec") or {}
         if obj["kind"] == "CompositeController":
-            return _composite(obj)
-        return _decorator(obj)
+            parents = [_parent_of_composite(spec)]
+        else:
+            only(spec, _DECORATOR_FIELDS, "spec")
+            parents = spec.get("resources") or []
+        sync, customize = read_hooks(spec)
+        return ControllerSpec(
+            kind=obj["kind"],
+            name=obj["metadata"]["name"],
+            document=as_sent(obj),
+            parents=tuple(_parent(rule) for rule in parents),
+            attachments=tuple(_attachment(rule) for rule in spec.get("attachments") or []),
+            sync=sync,
+            customize=customize,
+            resync_period=_resync_period(spec.get("resyncPeriodSeconds")),
+        )
     except (KeyError, TypeError, AttributeError, ValueError) as error:
         raise InvalidControllerError(f"can't read the controller: {error!r}") from error
 
 
-def _decorator(obj: Obj) -> ControllerSpec:
-    spec: Obj = obj.get("spec") or {}
-    only(spec, _DECORATOR_FIELDS, "spec")
-    sync, customize = read_hooks(spec)
-    return ControllerSpec(
-        kind="DecoratorController",
-        name=obj["metadata"]["name"],
-        document=as_sent(obj),
-        parents=tuple(_parent(rule) for rule in spec.get("resources") or []),
-        attachments=tuple(_attachment(rule) for rule in spec.get("attachments") or []),
-        sync=sync,
-        customize=customize,
-        resync_period=_resync_period(spec.get("resyncPeriodSeconds")),
-    )
-
-
-def _composite(obj: Obj) -> ControllerSpec:
-    spec: Obj = obj.get("spec") or {}
+def _parent_of_composite(spec: Obj) -> Obj:
     only(spec, _COMPOSITE_FIELDS, "spec")
     if spec.get("childResources"):
         raise InvalidControllerError("children of a CompositeController are not built")
@@ -104,17 +101,7 @@ def _composite(obj: Obj) -> ControllerSpec:
         raise InvalidControllerError("only CompositeControllers with generateSelector are built")
     rule: Obj = spec["parentResource"]
     only(rule, _PARENT_FIELDS, "parentResource")
-    sync, customize = read_hooks(spec)
-    return ControllerSpec(
-        kind="CompositeController",
-        name=obj["metadata"]["name"],
-        document=as_sent(obj),
-        parents=(_parent(rule),),
-        attachments=(),
-        sync=sync,
-        customize=customize,
-        resync_period=_resync_period(spec.get("resyncPeriodSeconds")),
-    )
+    return rule
 
 
 def _parent(rule: Obj) -> ParentRule:

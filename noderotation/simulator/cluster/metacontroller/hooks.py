@@ -7,7 +7,6 @@ controller is created or changed.
 import base64
 import binascii
 from collections.abc import Callable
-from datetime import UTC, datetime
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import ApiClient, Resource
@@ -27,32 +26,15 @@ type Dial = Callable[[str, float, str], HttpTransport]
 SECRETS: Final = Resource("v1", "secrets", "Secret", namespaced=True)
 
 
-def _wall_clock() -> datetime:
-    return datetime.now(UTC)
-
-
 def connect(
-    spec: ControllerSpec,
-    api: ApiClient,
-    now: Callable[[], datetime] = _wall_clock,
-    dial: Dial = HttpTransport,
+    spec: ControllerSpec, api: ApiClient, dial: Dial = HttpTransport
 ) -> tuple[Hooks, list[HttpTransport]]:
-    """Make the hooks of a controller; raises ClusterError when a token can't be had.
-
-    ``now`` is read to make sense of a date in Retry-After.
-    """
-    sync, customize = spec.sync, spec.customize
-    transports = [
-        _transport(webhook, api, dial) for webhook in (sync, customize) if webhook is not None
-    ]
+    """Make the hooks of a controller; raises ClusterError when a token can't be had."""
+    webhooks = (spec.sync, spec.customize)
+    transports = [_transport(webhook, api, dial) for webhook in webhooks if webhook is not None]
     decode = decode_composite if spec.kind == "CompositeController" else decode_sync
-    hooks = Hooks(
-        sync=Hook(transports[0], decode, strict=sync.strict, now=now),
-        customize=None
-        if customize is None
-        else Hook(transports[1], decode_customize, strict=customize.strict, now=now),
-    )
-    return hooks, transports
+    customize = None if spec.customize is None else Hook(transports[1], decode_customize)
+    return Hooks(Hook(transports[0], decode), customize), transports
 
 
 def _transport(webhook: WebhookSpec, api: ApiClient, dial: Dial) -> HttpTransport:

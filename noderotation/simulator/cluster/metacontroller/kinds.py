@@ -5,7 +5,6 @@ Owns where their objects are found, and which engine a controller gets.
 
 from typing import Final
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.metacontroller.composite import Composite
 from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
 from noderotation.simulator.cluster.metacontroller.decorator import Decorator
@@ -14,15 +13,9 @@ from noderotation.simulator.cluster.metacontroller.syncloop import (
     Hooks,
     SyncLoop,
 )
+from noderotation.simulator.cluster.store.kinds import COMPOSITECONTROLLERS, DECORATORCONTROLLERS
 
-_VERSION: Final = "metacontroller.k8s.io/v1alpha1"
-DECORATORS: Final = Resource(
-    _VERSION, "decoratorcontrollers", "DecoratorController", namespaced=False
-)
-COMPOSITES: Final = Resource(
-    _VERSION, "compositecontrollers", "CompositeController", namespaced=False
-)
-CONTROLLERS: Final = (DECORATORS, COMPOSITES)
+CONTROLLERS: Final = (DECORATORCONTROLLERS, COMPOSITECONTROLLERS)
 
 
 def engine(spec: ControllerSpec, hooks: Hooks, context: ControllerContext) -> SyncLoop:

@@ -57,13 +57,13 @@ class RunningController:
         context = ControllerContext(api, discovery, recorder, self._open_informer, time.monotonic)
         self._engine = engine(spec, hooks, context)
 
-    def start(self, workers: int) -> None:
+    def start(self) -> None:
         """Begin to watch; the first sync comes when the first lists are there."""
         with self._lock:
             self._started = True
             for reflector in self._reflectors:
                 reflector.start()
-        for number in range(workers):
+        for number in range(WORKERS):
             self._threads.start(f"worker-{number}", self._work)
         self._threads.start("resync", self._resync)
 
@@ -111,14 +111,11 @@ class RunningController:
 class ControllerManager:
     """All controllers of a cluster, or only those of the given names."""
 
-    def __init__(
-        self, api: ApiClient, names: Collection[str] = (), *, workers: int = WORKERS
-    ) -> None:
+    def __init__(self, api: ApiClient, names: Collection[str] = ()) -> None:
         self.crashed = threading.Event()
         self.ended = threading.Event()
         self._api = api
         self._names = frozenset(names)
-        self._workers = workers
         self._discovery = Discovery(api)
         self._recorder = EventRecorder(api, lambda: datetime.now(UTC))
         self._threads = ThreadGroup("manager", self._crash)
@@ -198,7 +195,7 @@ class ControllerManager:
         if self._threads.stopping.is_set():
             return
         self._running[key] = running
-        running.start(self._workers)
+        running.start()
         _log.info("%s %s: started", *key)
 
 

@@ -127,7 +127,7 @@ class SteppedMetacontroller:
 
         try:
             spec = read_controller(obj)
-            hooks, running.transports = connect(spec, self._api, self._clock.now, self.dial)
+            hooks, running.transports = connect(spec, self._api, self.dial)
             context = ControllerContext(
                 self._api, Discovery(self._api), recorder, open_informer, self._clock.seconds
             )

@@ -17,7 +17,6 @@ from noderotation.simulator.cluster.errors import (
     ParentConflictError,
     RelatedNotSyncedError,
     StoppedError,
-    TooManyRequestsError,
 )
 from noderotation.simulator.cluster.metacontroller.answers import RelatedRule, SyncAnswer
 from noderotation.simulator.cluster.metacontroller.clientgo.discovery import Discovery
@@ -115,9 +114,6 @@ class SyncLoop(ABC):
         """Sync a parent that the queue handed out, and queue it again as its outcome demands."""
         try:
             self._sync(key)
-        except TooManyRequestsError as error:
-            _log.info("%s %s: %s", self.spec.name, key.shown, error)
-            self.queue.add_after(key, error.after_seconds)
         except ParentConflictError, RelatedNotSyncedError, StoppedError:
             self.queue.add_rate_limited(key)
         except ClusterError as error:
@@ -134,7 +130,7 @@ class SyncLoop(ABC):
             return
         try:
             self._sync_parent(key, parent)
-        except TooManyRequestsError, ParentConflictError, RelatedNotSyncedError, StoppedError:
+        except ParentConflictError, RelatedNotSyncedError, StoppedError:
             raise
         except ClusterError as error:
             self._context.recorder.warn(parent, "SyncError", f"Sync error: {error}")

@@ -1,17 +1,14 @@
 """Calling a hook the way Metacontroller does.
 
-Owns the HTTP request (method, headers, time-out), what a status means, and Retry-After. A call that
+Owns the HTTP request (method, headers, time-out) and what a status means. A call that
 times out is given up here and may go on running in the hook. Leaves the shapes of answers to
 :mod:`noderotation.simulator.cluster.metacontroller.answers`.
 """
 
-import math
 import threading
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from datetime import UTC, datetime
-from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from types import MappingProxyType
 from typing import Final, Protocol
@@ -19,7 +16,7 @@ from typing import Final, Protocol
 import urllib3
 from pydantic_core import to_json
 
-from noderotation.simulator.cluster.errors import HookCallError, StoppedError, TooManyRequestsError
+from noderotation.simulator.cluster.errors import HookCallError, StoppedError
 from noderotation.simulator.cluster.metacontroller.clientgo.streams import cut_off
 from noderotation.simulator.cluster.objects import Obj
 
@@ -32,11 +29,10 @@ _HEADERS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """What came back over the wire; ``retry_after`` is the header, empty when absent."""
+    """What came back over the wire."""
 
     status: int
     body: bytes
-    retry_after: str = ""
 
 
 class Transport(Protocol):
@@ -47,49 +43,23 @@ class Transport(Protocol):
         ...
 
 
-class Decode[T](Protocol):
-    """One of the decoders of :mod:`noderotation.simulator.cluster.metacontroller.answers`."""
-
-    def __call__(self, body: bytes, *, strict: bool) -> T:
-        """Return the answer in a body, or raise HookCallError."""
-        ...
-
-
+@dataclass(frozen=True, slots=True)
 class Hook[T]:
-    """One hook of one controller."""
+    """One hook of one controller. ``decode`` is one of the decoders of :mod:`.answers`."""
 
-    def __init__(
-        self,
-        transport: Transport,
-        decode: Decode[T],
-        *,
-        strict: bool = True,
-        now: Callable[[], datetime] = lambda: datetime.now(UTC),
-    ) -> None:
-        """Call over ``transport``; ``now`` is read to make sense of a date in Retry-After."""
-        self._transport = transport
-        self._decode = decode
-        self._strict = strict
-        self._now = now
+    transport: Transport
+    decode: Callable[[bytes], T]
 
     def call(self, request: Obj) -> T:
-        """Return the decoded answer; raise TooManyRequestsError for 429, HookCallError otherwise."""
-        body = to_json(request)
-        reply = self._transport.post(body)
-        if reply.status == HTTPStatus.TOO_MANY_REQUESTS:
-            raise TooManyRequestsError(self._seconds(reply.retry_after))
+        """Return the decoded answer, or raise HookCallError.
+
+        The real Metacontroller treats a 429 specially. Our hooks never send one, so it is an error here.
+        """
+        reply = self.transport.post(to_json(request))
         if reply.status != HTTPStatus.OK:
             text = reply.body.decode("utf-8", "replace")
             raise HookCallError(f"unsupported status code: {reply.status} body: {text}")
-        return self._decode(reply.body, strict=self._strict)
-
-    def _seconds(self, retry_after: str) -> int:
-        try:
-            return math.ceil((parsedate_to_datetime(retry_after) - self._now()).total_seconds())
-        except ValueError, TypeError:
-            # Neither a date nor a number is no time at all: asked again at once.
-            digits = retry_after.removeprefix("-").removeprefix("+")
-            return int(retry_after) if digits.isascii() and digits.isdecimal() else 0
+        return self.decode(reply.body)
 
 
 class HttpTransport:
@@ -147,7 +117,7 @@ class HttpTransport:
             ) from error
         if expired.is_set():
             raise self._timed_out()
-        return Reply(response.status, content, response.headers.get("Retry-After", ""))
+        return Reply(response.status, content)
 
     def _timed_out(self) -> HookCallError:
         return HookCallError(

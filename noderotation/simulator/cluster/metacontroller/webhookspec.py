@@ -12,10 +12,7 @@ from noderotation.simulator.cluster.errors import InvalidControllerError
 from noderotation.simulator.cluster.objects import Obj
 
 DEFAULT_TIMEOUT: Final = 10.0
-_WEBHOOK_FIELDS: Final = frozenset(
-    {"url", "timeout", "service", "path", "authorization", "responseUnMarshallMode"}
-)
-_HTTP_PORT: Final = 80
+_WEBHOOK_FIELDS: Final = frozenset({"url", "timeout", "authorization"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +32,6 @@ class WebhookSpec:
     url: str
     timeout: float
     authorization: SecretKey | None
-    strict: bool
 
 
 def read_hooks(spec: Obj) -> tuple[WebhookSpec, WebhookSpec | None]:
@@ -72,30 +68,14 @@ def _hook(hook: Obj) -> WebhookSpec:
         raise InvalidControllerError("only hooks of version v2 are built")
     webhook: Obj = hook["webhook"]
     only(webhook, _WEBHOOK_FIELDS, "webhook")
+    if not webhook.get("url"):
+        raise InvalidControllerError("only webhooks with a url are built")
     timeout = nanoseconds(webhook["timeout"]) / 1e9 if "timeout" in webhook else DEFAULT_TIMEOUT
     return WebhookSpec(
-        url=_url(webhook),
+        url=webhook["url"],
         timeout=timeout if timeout > 0 else DEFAULT_TIMEOUT,
         authorization=_authorization(webhook.get("authorization")),
-        strict=webhook.get("responseUnMarshallMode", "strict") == "strict",
     )
-
-
-def _url(webhook: Obj) -> str:
-    if webhook.get("url") is not None:
-        url: str = webhook["url"]
-        return url
-    service, path = webhook.get("service"), webhook.get("path")
-    if service is None or path is None:
-        raise InvalidControllerError(
-            "invalid webhook config: must specify either full 'url', or both 'service' and 'path'"
-        )
-    if not service.get("name") or not service.get("namespace"):
-        raise InvalidControllerError(
-            "invalid client config: must specify service 'name' and 'namespace'"
-        )
-    protocol, port = service.get("protocol", "http"), service.get("port", _HTTP_PORT)
-    return f"{protocol}://{service['name']}.{service['namespace']}:{port}{path}"
 
 
 def _authorization(spec: Obj | None) -> SecretKey | None:

@@ -59,7 +59,7 @@ class Replica:
         answer = self._client.post(
             path, data=body, content_type=JSON, headers=headers, buffered=True
         )
-        return Reply(answer.status_code, answer.data, answer.headers.get("Retry-After", ""))
+        return Reply(answer.status_code, answer.data)
 
 
 class DirectStage(EmbeddedStage):

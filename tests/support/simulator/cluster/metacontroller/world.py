@@ -123,8 +123,8 @@ class World:
         self.engine = engine(
             spec,
             Hooks(
-                sync=Hook(transport or self.sync_hook, decode, now=self.now),
-                customize=Hook(customizing or self.customize_hook, decode_customize, now=self.now)
+                sync=Hook(transport or self.sync_hook, decode),
+                customize=Hook(customizing or self.customize_hook, decode_customize)
                 if spec.customize
                 else None,
             ),

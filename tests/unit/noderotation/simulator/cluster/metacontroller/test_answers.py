@@ -18,7 +18,7 @@ POD = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}}
 
 @pytest.mark.parametrize("body", [b"{}", b"null", b" {} \n"])
 def test_an_empty_answer_changes_nothing_and_lists_nothing(body: bytes) -> None:
-    assert decode_sync(body, strict=True) == EMPTY
+    assert decode_sync(body) == EMPTY
 
 
 def test_nulls_count_as_absent() -> None:
@@ -26,7 +26,7 @@ def test_nulls_count_as_absent() -> None:
         b'{"labels": null, "annotations": null, "status": null, "attachments": null,'
         b' "resyncAfterSeconds": null, "finalized": null}'
     )
-    assert decode_sync(body, strict=True) == EMPTY
+    assert decode_sync(body) == EMPTY
 
 
 def test_a_whole_answer() -> None:
@@ -35,7 +35,7 @@ def test_a_whole_answer() -> None:
         b' "attachments": [{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}}],'
         b' "resyncAfterSeconds": 2.5, "finalized": false}'
     )
-    assert decode_sync(body, strict=True) == SyncAnswer(
+    assert decode_sync(body) == SyncAnswer(
         labels={"l": "1"},
         annotations={"a": "1", "b": None},
         status={"s": [1]},
@@ -60,10 +60,9 @@ def test_a_whole_answer() -> None:
         ),
     ],
 )
-def test_strict_refuses_what_loose_lets_pass(body: bytes, complaint: str) -> None:
+def test_unknown_and_repeated_fields_are_refused(body: bytes, complaint: str) -> None:
     with pytest.raises(HookCallError, match=complaint):
-        decode_sync(body, strict=True)
-    decode_sync(body, strict=False)
+        decode_sync(body)
 
 
 @pytest.mark.parametrize(
@@ -92,20 +91,19 @@ def test_strict_refuses_what_loose_lets_pass(body: bytes, complaint: str) -> Non
         b"[" * 100_000,
     ],
 )
-@pytest.mark.parametrize("strict", [True, False])
-def test_wrong_types_and_broken_json_are_refused_in_both_modes(body: bytes, strict: object) -> None:
+def test_wrong_types_and_broken_json_are_refused(body: bytes) -> None:
     with pytest.raises(HookCallError):
-        decode_sync(body, strict=bool(strict))
+        decode_sync(body)
 
 
 def test_fields_of_attachments_are_the_api_servers_business() -> None:
     body = b'{"attachments": [{"kind": "Pod", "what": 1, "what": 2}]}'
-    assert decode_sync(body, strict=True).attachments == ({"kind": "Pod", "what": 2},)
+    assert decode_sync(body).attachments == ({"kind": "Pod", "what": 2},)
 
 
 @pytest.mark.parametrize("body", [b"{}", b"null", b'{"relatedResources": null}'])
 def test_no_related_rules(body: bytes) -> None:
-    assert decode_customize(body, strict=True) == ()
+    assert decode_customize(body) == ()
 
 
 def test_a_whole_related_rule() -> None:
@@ -120,7 +118,7 @@ def test_a_whole_related_rule() -> None:
             Requirement("b", "Exists", frozenset()),
         )
     )
-    assert decode_customize(body, strict=True) == (RelatedRule("v1", "nodes", selector, "ns", ()),)
+    assert decode_customize(body) == (RelatedRule("v1", "nodes", selector, "ns", ()),)
 
 
 @pytest.mark.parametrize(
@@ -147,7 +145,7 @@ def test_a_whole_related_rule() -> None:
 )
 def test_a_broken_related_rule_is_refused(rule: bytes) -> None:
     with pytest.raises(HookCallError):
-        decode_customize(b'{"relatedResources": [' + rule + b"]}", strict=True)
+        decode_customize(b'{"relatedResources": [' + rule + b"]}")
 
 
 @pytest.mark.parametrize(
@@ -155,12 +153,12 @@ def test_a_broken_related_rule_is_refused(rule: bytes) -> None:
     [b"{}", b"null", b'{"status": null, "children": null}', b'{"status": {}, "children": []}'],
 )
 def test_an_empty_answer_of_a_composite_is_an_empty_status(body: bytes) -> None:
-    assert decode_composite(body, strict=True) == SyncAnswer({}, {}, {}, (), 0.0)
+    assert decode_composite(body) == SyncAnswer({}, {}, {}, (), 0.0)
 
 
 def test_a_whole_answer_of_a_composite() -> None:
     body = b'{"status": {"s": [1]}, "children": [], "resyncAfterSeconds": 2.5, "finalized": false}'
-    assert decode_composite(body, strict=True) == SyncAnswer({}, {}, {"s": [1]}, (), 2.5)
+    assert decode_composite(body) == SyncAnswer({}, {}, {"s": [1]}, (), 2.5)
 
 
 @pytest.mark.parametrize(
@@ -173,8 +171,7 @@ def test_a_whole_answer_of_a_composite() -> None:
 )
 def test_strict_refuses_what_a_composite_does_not_know(body: bytes, complaint: str) -> None:
     with pytest.raises(HookCallError, match=complaint):
-        decode_composite(body, strict=True)
-    decode_composite(body, strict=False)
+        decode_composite(body)
 
 
 @pytest.mark.parametrize(
@@ -187,7 +184,6 @@ def test_strict_refuses_what_a_composite_does_not_know(body: bytes, complaint: s
         b'{"resyncAfterSeconds": "5"}',
     ],
 )
-@pytest.mark.parametrize("strict", [True, False])
-def test_a_broken_answer_of_a_composite_is_refused(body: bytes, strict: object) -> None:
+def test_a_broken_answer_of_a_composite_is_refused(body: bytes) -> None:
     with pytest.raises(HookCallError):
-        decode_composite(body, strict=bool(strict))
+        decode_composite(body)

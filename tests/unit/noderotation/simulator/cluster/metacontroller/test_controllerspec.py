@@ -67,10 +67,8 @@ def test_a_whole_controller() -> None:
             ),
         ),
         attachments=(AttachmentRule("v1", "pods"),),
-        sync=WebhookSpec(
-            "http://h/s", 90.0, SecretKey("Bearer", "ns", "tok", "token"), strict=True
-        ),
-        customize=WebhookSpec("http://h/s", 10.0, None, strict=True),
+        sync=WebhookSpec("http://h/s", 90.0, SecretKey("Bearer", "ns", "tok", "token")),
+        customize=WebhookSpec("http://h/s", 10.0, None),
         resync_period=60.0,
     )
     assert obj["spec"]["hooks"]["sync"]["webhook"]["timeout"] == "90s", "the object is not changed"
@@ -111,8 +109,8 @@ def test_a_whole_composite_controller() -> None:
             ),
         ),
         attachments=(),
-        sync=WebhookSpec("http://h/s", 10.0, None, strict=True),
-        customize=WebhookSpec("http://h/s", 10.0, None, strict=True),
+        sync=WebhookSpec("http://h/s", 10.0, None),
+        customize=WebhookSpec("http://h/s", 10.0, None),
         resync_period=300.0,
     )
 
@@ -132,33 +130,6 @@ def test_the_resync_period_is_between_a_second_and_half_an_hour(
 )
 def test_a_time_out_that_is_not_positive_is_ten_seconds(timeout: str, seconds: float) -> None:
     assert read_controller(webhook(timeout=timeout)).sync.timeout == seconds
-
-
-@pytest.mark.parametrize(
-    ("fields", "url"),
-    [
-        ({"url": "https://x/y"}, "https://x/y"),
-        (
-            {"url": None, "path": "/s", "service": {"name": "n", "namespace": "ns"}},
-            "http://n.ns:80/s",
-        ),
-        (
-            {
-                "url": None,
-                "path": "/s",
-                "service": {"name": "n", "namespace": "ns", "port": 8080, "protocol": "https"},
-            },
-            "https://n.ns:8080/s",
-        ),
-    ],
-)
-def test_a_hook_is_reached_by_url_or_by_service_and_path(fields: Obj, url: str) -> None:
-    assert read_controller(webhook(**fields)).sync.url == url
-
-
-@pytest.mark.parametrize(("mode", "strict"), [("strict", True), ("loose", False)])
-def test_loose_answers_have_to_be_asked_for(mode: str, strict: object) -> None:
-    assert read_controller(webhook(responseUnMarshallMode=mode)).sync.strict is strict
 
 
 @pytest.mark.parametrize(

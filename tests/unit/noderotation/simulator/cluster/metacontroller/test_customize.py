@@ -174,7 +174,7 @@ MAP = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c", "names
 )
 def test_a_rule_selects(rule: Obj, resource: Resource, obj: Obj, selected: object) -> None:
     body = json.dumps({"relatedResources": [rule]}).encode()
-    [decoded] = decode_customize(body, strict=True)
+    [decoded] = decode_customize(body)
     assert matches(decoded, resource, obj) is selected
 
 

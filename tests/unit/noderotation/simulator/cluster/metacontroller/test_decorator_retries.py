@@ -161,51 +161,6 @@ def test_a_conflict_on_the_parent_lengthens_the_backoff_without_an_event() -> No
     ]
 
 
-@pytest.mark.parametrize(
-    ("retry_after", "seconds"),
-    [
-        pytest.param("30", 30, id="seconds"),
-        pytest.param("Thu, 01 Jan 2026 00:01:00 GMT", 60, id="a date"),
-    ],
-)
-def test_429_is_asked_again_after_retry_after_without_event_or_backoff(
-    retry_after: str, seconds: float
-) -> None:
-    world = world_with(Reply(429, b"", retry_after), {})
-    assert world.settle() == 1
-    assert world.warnings() == []
-    assert world.engine.queue.next_due() == seconds
-    world.seconds = seconds
-    assert world.settle() == 1
-
-
-@pytest.mark.parametrize(
-    "retry_after", ["", "0", "soon", "1.5", " 3", "-5", "Wed, 31 Dec 2025 23:00:00 GMT"]
-)
-def test_429_without_a_positive_retry_after_is_asked_again_at_once(retry_after: str) -> None:
-    world = world_with(*[Reply(429, b"", retry_after)] * 10, {})
-    assert world.settle() == 11
-    assert world.seconds == 0
-    assert world.warnings() == []
-
-
-def test_429_does_not_count_as_a_failure() -> None:
-    world = world_with(Reply(429, b"", "1"), Reply(429, b"", "1"), Reply(500, b""))
-    world.settle()
-    world.seconds = 1
-    world.settle()
-    world.seconds = 2
-    world.settle()
-    assert world.engine.queue.next_due() == 2.005
-
-
-def test_429_of_the_customize_hook_is_treated_alike() -> None:
-    world = World(pool(), customize=FakeHook(Reply(429, b"", "9"), {}))
-    world.settle()
-    assert world.engine.queue.next_due() == 9
-    assert (world.sync_hook.requests, world.warnings()) == ([], [])
-
-
 def test_a_failing_customize_hook_keeps_the_sync_hook_from_being_called() -> None:
     world = World(pool(), customize=FakeHook(Reply(500, b"boom")))
     world.settle()

@@ -9,8 +9,9 @@ import pytest
 from noderotation.simulator.cluster.apiclient import Listing, Resource
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.metacontroller.hooks import SECRETS
-from noderotation.simulator.cluster.metacontroller.kinds import CONTROLLERS, DECORATORS
+from noderotation.simulator.cluster.metacontroller.kinds import CONTROLLERS
 from noderotation.simulator.cluster.metacontroller.manager import ControllerManager
+from noderotation.simulator.cluster.store.kinds import DECORATORCONTROLLERS
 from tests.support.simulator.cluster.metacontroller.running import running, secret
 from tests.support.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.support.simulator.cluster.metacontroller.world import (
@@ -233,7 +234,7 @@ def test_an_unexpected_failure_of_a_thread_ends_it(
     api = SpiedApi(*SERVED, *CONTROLLERS, SECRETS)
 
     def explode(resource: Resource) -> Listing:
-        if resource == DECORATORS:
+        if resource == DECORATORCONTROLLERS:
             raise RuntimeError("a bug")
         return Listing([], "0")
 

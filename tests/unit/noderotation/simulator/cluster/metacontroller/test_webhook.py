@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from noderotation.simulator.cluster.errors import HookCallError, StoppedError, TooManyRequestsError
+from noderotation.simulator.cluster.errors import HookCallError, StoppedError
 from noderotation.simulator.cluster.metacontroller.answers import decode_sync
 from noderotation.simulator.cluster.metacontroller.webhook import Hook, HttpTransport, Reply
 from tests.support.simulator.cluster.metacontroller.loopback import Received, Sent, serving
@@ -92,13 +92,6 @@ def test_status_and_body_of_a_refusal_are_in_the_message() -> None:
     complaint = "unsupported status code: 503 body: no API"
     with refusing as url, pytest.raises(HookCallError, match=complaint):
         Hook(transport(url), decode_sync).call({})
-
-
-def test_retry_after_of_a_429_is_read() -> None:
-    refusing = serving(lambda _: Sent(status=429, headers={"Retry-After": "7"}))
-    with refusing as url, pytest.raises(TooManyRequestsError) as caught:
-        Hook(transport(url), decode_sync).call({})
-    assert caught.value.after_seconds == 7
 
 
 def test_a_hook_that_nobody_serves_is_an_error() -> None:
