@@ -17,8 +17,7 @@ from noderotation.simulator.cluster.store.store import ObjectStore
 from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 
 ANY: Final = "*"
-_UNASKED: Final = "admissionregistration.k8s.io"
-"""Webhooks are never asked about the objects that register them."""
+_EVICTIONS: Final = frozenset({"pods/eviction", "pods/*", "*/eviction", "*/*"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,8 +51,6 @@ def webhooks_about(store: ObjectStore, request: AdmissionRequest) -> list[Webhoo
     Raises ApiError 404 when a selector asks for the labels of a namespace that isn't there, and 500
     for what isn't built.
     """
-    if request.kind.group == _UNASKED:
-        return []
     found = [
         _webhook(one)
         for configuration in store.all(VALIDATINGWEBHOOKCONFIGURATIONS)
@@ -87,31 +84,25 @@ def _service(spec: Obj | None) -> Service | None:
 
 
 def _is_about(store: ObjectStore, webhook: Webhook, request: AdmissionRequest) -> bool:
-    if not any(_allows(rule, request) for rule in webhook.rules):
+    if not any(_is_for_evictions(rule) for rule in webhook.rules):
         return False
     if not webhook.objects.matches(labels_of(request.obj)):
         return False
-    if webhook.namespaces == EVERYTHING or not request.namespace:
+    if webhook.namespaces == EVERYTHING:
         return True
     namespace = store.get(NAMESPACES, "", request.namespace)
     return webhook.namespaces.matches(labels_of(namespace))
 
 
-def _allows(rule: Obj, request: AdmissionRequest) -> bool:
-    scope = rule.get("scope", ANY)
+def _is_for_evictions(rule: Obj) -> bool:
     return (
-        scope in {ANY, "Namespaced" if request.namespace else "Cluster"}
-        and _has(rule.get("operations"), request.operation)
-        and _has(rule.get("apiGroups"), request.resource.group)
-        and _has(rule.get("apiVersions"), request.resource.version)
-        and any(_names(text, request) for text in rule.get("resources") or ())
+        rule.get("scope", ANY) in {ANY, "Namespaced"}
+        and _has(rule.get("operations"), "CREATE")
+        and _has(rule.get("apiGroups"), "")
+        and _has(rule.get("apiVersions"), "v1")
+        and any(text in _EVICTIONS for text in rule.get("resources") or ())
     )
 
 
 def _has(words: Sequence[str] | None, word: str) -> bool:
     return any(one in {ANY, word} for one in words or ())
-
-
-def _names(text: str, request: AdmissionRequest) -> bool:
-    resource, _, subresource = text.partition("/")
-    return resource in {ANY, request.resource.name} and subresource in {ANY, request.subresource}

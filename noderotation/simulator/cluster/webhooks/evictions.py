@@ -20,13 +20,10 @@ from noderotation.simulator.cluster.store.store import ObjectStore
 from noderotation.simulator.cluster.webhooks.dispatcher import Dispatcher
 from noderotation.simulator.cluster.webhooks.request import (
     AdmissionRequest,
-    Group,
     manager_of,
     with_managed_fields,
 )
 
-EVICTION: Final = Group("policy", "v1", "Eviction")
-PODS: Final = Group("", "v1", "pods")
 SUBRESOURCE: Final = "eviction"
 KARPENTER: Final = "karpenter"
 _METADATA: Final = ("labels", "annotations")
@@ -71,26 +68,15 @@ class EvictionApi:
         if asked.dry_run and "deleteOptions" in obj:
             # Only now: the fields are managed as they came.
             obj["deleteOptions"] = obj["deleteOptions"] | {"dryRun": ["All"]}
-        return self._dispatcher.check(
-            AdmissionRequest(
-                operation="CREATE",
-                kind=EVICTION,
-                resource=PODS,
-                subresource=SUBRESOURCE,
-                namespace=asked.namespace,
-                name=asked.name,
-                obj=obj,
-                options=_options(asked),
-                dry_run=asked.dry_run,
-            )
-        )
+        request = AdmissionRequest(asked.namespace, asked.name, obj, _options(asked), asked.dry_run)
+        return self._dispatcher.check(request)
 
 
 def _eviction(asked: SubresourceCall) -> Obj:
     """Return the Eviction in the order of its fields, of the version that is stored."""
     metadata = {"name": asked.name, "namespace": asked.namespace}
     metadata |= _picked(asked.body.get("metadata") or {}, _METADATA)
-    eviction: Obj = {"kind": EVICTION.name, "apiVersion": "policy/v1", "metadata": metadata}
+    eviction: Obj = {"kind": "Eviction", "apiVersion": "policy/v1", "metadata": metadata}
     options: Obj | None = asked.body.get("deleteOptions")
     if options is not None:
         eviction["deleteOptions"] = _picked(options, _DELETE_OPTIONS)

@@ -19,22 +19,9 @@ _LONGEST_MANAGER: Final = 128
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
-    """A kind or a resource with its group and version."""
-
-    group: str
-    version: str
-    name: str
-
-
-@dataclass(frozen=True, slots=True)
 class AdmissionRequest:
-    """One write; ``options`` are those of the query, ``dry_run`` is what they say."""
+    """One eviction; ``options`` are those of the query, ``dry_run`` is what they say."""
 
-    operation: str
-    kind: Group
-    resource: Group
-    subresource: str
     namespace: str
     name: str
     obj: Obj

@@ -14,7 +14,7 @@ from typing import Final
 
 from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.store.apierrors import RefusedError
-from noderotation.simulator.cluster.webhooks.request import AdmissionRequest, Group
+from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 
 KIND: Final = "AdmissionReview"
 VERSION: Final = "admission.k8s.io/v1"
@@ -38,18 +38,19 @@ class Answer:
 
 def review(request: AdmissionRequest, uid: str) -> bytes:
     """Return the body that a webhook gets."""
-    kind, resource = _kind(request.kind), _resource(request.resource)
+    kind = {"group": "policy", "version": "v1", "kind": "Eviction"}
+    resource = {"group": "", "version": "v1", "resource": "pods"}
     asked = {
         "uid": uid,
         "kind": kind,
         "resource": resource,
-        "subResource": request.subresource,
+        "subResource": "eviction",
         "requestKind": kind,
         "requestResource": resource,
-        "requestSubResource": request.subresource,
+        "requestSubResource": "eviction",
         "name": request.name,
         "namespace": request.namespace,
-        "operation": request.operation,
+        "operation": "CREATE",
         "userInfo": dict(EVERYBODY),
         "object": request.obj,
         "oldObject": None,
@@ -91,11 +92,3 @@ def _refusal(status: Obj | None, webhook: str) -> RefusedError:
     message = f"{denied}: {why}" if why else f"{denied} without explanation"
     code = max(int(told.get("code") or 0), HTTPStatus.BAD_REQUEST)
     return RefusedError(code, reason, message, told.get("details"))
-
-
-def _kind(kind: Group) -> Obj:
-    return {"group": kind.group, "version": kind.version, "kind": kind.name}
-
-
-def _resource(resource: Group) -> Obj:
-    return {"group": resource.group, "version": resource.version, "resource": resource.name}

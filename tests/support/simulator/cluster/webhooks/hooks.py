@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from noderotation.simulator.cluster.objects import Obj
-from noderotation.simulator.cluster.webhooks.request import AdmissionRequest, Group
+from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 from tests.support.simulator.cluster.metacontroller.loopback import Received, Sent, serving
 
 SERVICE = ("ours", "hook", 443)
@@ -40,10 +40,6 @@ def webhook(name: str, **fields: object) -> Obj:
 def eviction(namespace: str = "shop", **changes: Any) -> AdmissionRequest:
     """A request to evict Pod ``a``."""
     given: Obj = {
-        "operation": "CREATE",
-        "kind": Group("policy", "v1", "Eviction"),
-        "resource": Group("", "v1", "pods"),
-        "subresource": "eviction",
         "name": "a",
         "obj": {"metadata": {"name": "a", "namespace": namespace}},
         "options": {},

@@ -9,7 +9,7 @@ from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.selectors import EVERYTHING
 from noderotation.simulator.cluster.store.kinds import NAMESPACES, VALIDATINGWEBHOOKCONFIGURATIONS
 from noderotation.simulator.cluster.webhooks.configurations import Service, webhooks_about
-from noderotation.simulator.cluster.webhooks.request import AdmissionRequest, Group
+from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 from tests.support.simulator.cluster.store.worlds import World
 from tests.support.simulator.cluster.webhooks.hooks import configuration, eviction, webhook
 
@@ -93,7 +93,6 @@ def test_a_selector_of_namespaces_needs_the_namespace_and_others_do_not() -> Non
         about(eviction("gone"), configuration("h", namespaceSelector=selector))
     assert caught.value.status == 404
     assert about(eviction("gone"), configuration("h")) == ["h"]
-    assert about(eviction(""), configuration("h", namespaceSelector=selector)) == ["h"]
 
 
 def test_the_labels_of_the_object_are_those_of_the_eviction_and_not_of_the_pod() -> None:
@@ -101,14 +100,6 @@ def test_the_labels_of_the_object_are_those_of_the_eviction_and_not_of_the_pod()
     chosen = configuration("h", objectSelector=selector)
     assert about(eviction(), chosen) == []
     assert about(eviction(obj={"metadata": {"labels": {"app": "web"}}}), chosen) == ["h"]
-
-
-def test_nobody_is_asked_about_webhooks() -> None:
-    kind = Group("admissionregistration.k8s.io", "v1", "ValidatingWebhookConfiguration")
-    everything = {key: ["*"] for key in ("operations", "apiGroups", "apiVersions")}
-    request = eviction(kind=kind, subresource="")
-    assert about(request, rule(resources=["*"], **everything)) == []
-    assert about(eviction(subresource=""), rule(resources=["*"], **everything)) == ["h"]
 
 
 def test_conditions_are_not_built() -> None:
