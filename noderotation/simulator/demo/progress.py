@@ -109,12 +109,12 @@ class Progress:
         """Advance the clock, and add a message for each window that opens or closes meanwhile."""
         for window in self.windows:
             if self.now < window.start <= now:
-                self._note_at(
-                    window.start, f"A maintenance window opens and lasts until {window.closes}."
-                )
+                text = f"A maintenance window opens and lasts until {window.closes}."
+                self.messages.append(Message(window.start, text))
             if self.now < window.end <= now:
                 left = len(self.rows) - self.replaced
-                self._note_at(window.end, f"The maintenance window closes. Old nodes left: {left}.")
+                text = f"The maintenance window closes. Old nodes left: {left}."
+                self.messages.append(Message(window.end, text))
         self.now = max(self.now, now)
 
     def announce(self, text: str) -> None:
@@ -145,9 +145,6 @@ class Progress:
         return sum(row.state is State.REPLACED for row in self.rows.values())
 
     # --- Parts of a look at one change ---
-
-    def _note_at(self, at: datetime, text: str) -> None:
-        self.messages.append(Message(at, text))
 
     def _see_claim(self, moment: Moment) -> None:
         claim, name = moment.change.object, moment.change.name

@@ -5,12 +5,11 @@ Each mark is one line, before all changes: ``{"operator": {"node": ..., "what": 
 """
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import asdict
 from pathlib import Path
 
-from noderotation.simulator.verdict.case import Check, OperatorMark
-from noderotation.simulator.verdict.checks import Verdict, judge
+from noderotation.simulator.verdict.case import OperatorMark
 from noderotation.simulator.verdict.history import Change, read, write
 
 
@@ -27,9 +26,3 @@ def read_record(path: Path) -> tuple[tuple[Change, ...], tuple[OperatorMark, ...
     lines = map(json.loads, path.read_text(encoding="utf-8").splitlines())
     marks = tuple(OperatorMark(**one["operator"]) for one in lines if "operator" in one)
     return read(path), marks
-
-
-def judge_record(path: Path, pool: str, *, also: Sequence[Check] = ()) -> Verdict:
-    """Judge a history from its file alone."""
-    changes, marks = read_record(path)
-    return judge(changes, pool, marks, also=also)

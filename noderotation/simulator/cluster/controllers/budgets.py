@@ -101,9 +101,7 @@ class Budgets(NamespacedController):
                 it, now, {**condition, "message": message, "observedGeneration": observed}
             )
 
-        self.store.modify(
-            PODDISRUPTIONBUDGETS, namespace_of(budget), name_of(budget), failed, "status"
-        )
+        self.modify(PODDISRUPTIONBUDGETS, budget, failed, "status")
 
 
 def covered(budget: Obj, pods: Sequence[Obj]) -> list[Obj]:

@@ -1,19 +1,19 @@
 """DaemonSets: one Pod on each Node that suits.
 
-Owns which Nodes those are, and how a new template reaches them; a rollout with maxSurge isn't
-modelled. Seen in Kubernetes v1.36.3 ``pkg/controller/daemon/daemon_controller.go``
+Owns which Nodes those are, and how a new template reaches them; maxSurge and minReadySeconds
+aren't modelled. Seen in Kubernetes v1.36.3 ``pkg/controller/daemon/daemon_controller.go``
 (NodeShouldRunDaemonPod, podsShouldBeOnNode), ``update.go`` (rollingUpdate),
 ``util/daemonset_util.go`` (tolerations, node affinity).
 """
 
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.intorstring import scaled
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
-from noderotation.simulator.cluster.controllers.podfacts import available_at, is_owned_by, is_ready
+from noderotation.simulator.cluster.controllers.podfacts import is_owned_by, is_ready
 from noderotation.simulator.cluster.controllers.template import hash_of, pod_from
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -45,7 +45,6 @@ _TOLERATED: Final = (
     ("node.kubernetes.io/pid-pressure", "NoSchedule"),
     ("node.kubernetes.io/unschedulable", "NoSchedule"),
 )
-_ON_HOST_NETWORK: Final = (("node.kubernetes.io/network-unavailable", "NoSchedule"),)
 
 
 class DaemonSets(LevelTriggeredController):
@@ -59,8 +58,9 @@ class DaemonSets(LevelTriggeredController):
         for daemon_set in self.store.all(DAEMONSETS):
             if not is_terminating(daemon_set):
                 wanted = self._manage(daemon_set, nodes)
-                self._update(daemon_set, wanted, now)
-                self._report(daemon_set, wanted, now)
+                self._update(daemon_set, wanted)
+                status = _status(daemon_set, self._pods(daemon_set), wanted)
+                self.put_status(DAEMONSETS, daemon_set, status)
 
     def _pods(self, daemon_set: Obj) -> dict[str, list[Obj]]:
         """Return the Pods by the Node that they are on or made for."""
@@ -91,7 +91,7 @@ class DaemonSets(LevelTriggeredController):
         self._delete([pod for left in pods.values() for pod in left if not node_name_of(pod)])
         return wanted
 
-    def _update(self, daemon_set: Obj, wanted: set[str], now: datetime) -> None:
+    def _update(self, daemon_set: Obj, wanted: set[str]) -> None:
         """Delete Pods of an older template, as long as few are unavailable."""
         strategy: Obj = daemon_set["spec"].get("updateStrategy") or {}
         if strategy.get("type", "RollingUpdate") != "RollingUpdate":
@@ -103,7 +103,7 @@ class DaemonSets(LevelTriggeredController):
         candidates: list[Obj] = []
         for there in self._pods(daemon_set).values():
             living = [pod for pod in there if not is_terminating(pod)]
-            if len(living) != 1 or not _is_available(daemon_set, living[0], now):
+            if len(living) != 1 or not is_ready(living[0]):
                 allowed -= 1
                 broken += [pod for pod in living if _revision_of(pod) != revision]
             elif _revision_of(living[0]) != revision:
@@ -120,18 +120,7 @@ class DaemonSets(LevelTriggeredController):
     def _delete(self, pods: Sequence[Obj]) -> None:
         for pod in pods:
             if not is_terminating(pod):
-                self.store.delete(PODS, namespace_of(pod), name_of(pod), uid=uid_of(pod))
-
-    def _report(self, daemon_set: Obj, wanted: set[str], now: datetime) -> None:
-        pods = self._pods(daemon_set)
-        for there in pods.values():
-            for pod in there:
-                since = available_at(pod, _min_ready(daemon_set))
-                if since is not None and since > now:
-                    self.wake_at(since)
-        counts = _counts(daemon_set, pods, wanted, now)
-        status = {**counts, "observedGeneration": generation_of(daemon_set)}
-        self.put_status(DAEMONSETS, daemon_set, status)
+                self.delete(PODS, pod)
 
 
 def _pod(daemon_set: Obj) -> Obj:
@@ -140,8 +129,9 @@ def _pod(daemon_set: Obj) -> Obj:
     own = {_REVISION: _revision(daemon_set), _GENERATION: str(generation_of(daemon_set))}
     pod["metadata"]["labels"] = {**labels_of(pod), **own}
     spec: Obj = pod["spec"]
-    extra = (*_TOLERATED, *(_ON_HOST_NETWORK if spec.get("hostNetwork") else ()))
-    tolerations = [{"key": key, "operator": "Exists", "effect": effect} for key, effect in extra]
+    tolerations = [
+        {"key": key, "operator": "Exists", "effect": effect} for key, effect in _TOLERATED
+    ]
     known: list[Obj] = spec.get("tolerations") or []
     spec["tolerations"] = [*known, *(one for one in tolerations if one not in known)]
     return pod
@@ -175,21 +165,10 @@ def _revision_of(pod: Obj) -> str:
     return labels_of(pod).get(_REVISION, "")
 
 
-def _min_ready(daemon_set: Obj) -> timedelta:
-    return timedelta(seconds=daemon_set["spec"].get("minReadySeconds") or 0)
-
-
-def _is_available(daemon_set: Obj, pod: Obj, now: datetime) -> bool:
-    since = available_at(pod, _min_ready(daemon_set))
-    return since is not None and since <= now
-
-
-def _counts(
-    daemon_set: Obj, pods: Mapping[str, Sequence[Obj]], wanted: set[str], now: datetime
-) -> dict[str, int]:
+def _status(daemon_set: Obj, pods: Mapping[str, Sequence[Obj]], wanted: set[str]) -> dict[str, int]:
     # One Pod stands for each Node: the oldest that has it.
     on_wanted = [min(pods[name], key=_age) for name in sorted(wanted) if pods.get(name)]
-    available = sum(1 for pod in on_wanted if _is_available(daemon_set, pod, now))
+    available = sum(1 for pod in on_wanted if is_ready(pod))
     revision = _revision(daemon_set)
     updated = sum(1 for pod in on_wanted if _revision_of(pod) == revision)
     optional = {
@@ -201,7 +180,8 @@ def _counts(
         "currentNumberScheduled": len(on_wanted),
         "desiredNumberScheduled": len(wanted),
         "numberMisscheduled": sum(1 for name in pods if name not in wanted),
-        "numberReady": sum(1 for pod in on_wanted if is_ready(pod)),
+        "numberReady": available,
         # Zeros aren't written.
         **{key: count for key, count in optional.items() if count},
+        "observedGeneration": generation_of(daemon_set),
     }

@@ -6,7 +6,7 @@ Owns the ReplicaSets of each Deployment, revisions included. Leaves sizes to
 ``pkg/controller/deployment/deployment_controller.go`` (syncDeployment) and ``sync.go``.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from datetime import datetime
 from typing import ClassVar, Final, override
 
@@ -18,7 +18,6 @@ from noderotation.simulator.cluster.controllers.deploymentstatus import (
     PAUSED,
     PROGRESSING,
     RESUMED,
-    deadline_of,
     is_complete,
     note,
     progress,
@@ -26,6 +25,7 @@ from noderotation.simulator.cluster.controllers.deploymentstatus import (
     times_out_at,
 )
 from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
+from noderotation.simulator.cluster.controllers.podfacts import is_owned_by
 from noderotation.simulator.cluster.controllers.rollout import (
     DESIRED,
     HASH,
@@ -87,7 +87,9 @@ class Deployments(NamespacedController):
         namespace = namespace_of(deployment)
         present = self.store.get(DEPLOYMENTS, namespace, name_of(deployment))
         owned = [
-            one for one in self.store.all(REPLICASETS, namespace) if _is_owned(one, uid_of(present))
+            one
+            for one in self.store.all(REPLICASETS, namespace)
+            if is_owned_by(one, uid_of(present))
         ]
         return Family.of(present, owned)
 
@@ -140,8 +142,7 @@ class Deployments(NamespacedController):
 
             def resized(it: Obj, size: int = size) -> None:
                 it["spec"]["replicas"] = size
-                annotations = annotations_of(it)
-                it["metadata"]["annotations"] = {**annotations, **_size_notes(family)}
+                it["metadata"]["annotations"] = {**annotations_of(it), **_size_notes(family)}
 
             self.store.modify(REPLICASETS, namespace_of(family.deployment), name, resized)
         return self.store.revision > before
@@ -157,7 +158,7 @@ class Deployments(NamespacedController):
             if "minReadySeconds" in deployment["spec"]:
                 it["spec"]["minReadySeconds"] = deployment["spec"]["minReadySeconds"]
 
-        if self.store.modify(REPLICASETS, namespace_of(new), name_of(new), synced):
+        if self.modify(REPLICASETS, new, synced):
             return True
         self._note_revision(
             deployment,
@@ -207,7 +208,7 @@ class Deployments(NamespacedController):
         for one in cleanable[: max(0, len(cleanable) - limit)]:
             observed = count_of(one, "observedGeneration") >= generation_of(one)
             if observed and size_of(one) == 0 and count_of(one, "replicas") == 0:
-                self.store.delete(REPLICASETS, namespace_of(one), name_of(one), uid=uid_of(one))
+                self.delete(REPLICASETS, one)
 
     # --- The Deployment ---
 
@@ -216,12 +217,11 @@ class Deployments(NamespacedController):
     ) -> None:
         def noted(it: Obj) -> None:
             it["metadata"]["annotations"] = {**annotations_of(it), REVISION: revision}
-            if is_news and deadline_of(it) is not None:
+            if is_news:
                 note(it, condition, now)
 
         if is_news or annotations_of(deployment).get(REVISION) != revision:
-            where = (DEPLOYMENTS, namespace_of(deployment), name_of(deployment))
-            self.store.modify(*where, noted, "status")
+            self.modify(DEPLOYMENTS, deployment, noted, "status")
 
     def _note_pause(self, deployment: Obj, now: datetime) -> None:
         """Tell a pause and its end, so that it doesn't count as lack of progress."""
@@ -229,15 +229,14 @@ class Deployments(NamespacedController):
         is_paused = deployment["spec"].get("paused") is True
         reason = known.get("reason")
         is_known = (reason == PAUSED) is is_paused or reason == "ProgressDeadlineExceeded"
-        if is_known or is_terminating(deployment) or deadline_of(deployment) is None:
+        if is_known or is_terminating(deployment):
             return
         told = (PAUSED, "Deployment is paused") if is_paused else (RESUMED, "Deployment is resumed")
 
         def noted(it: Obj) -> None:
             note(it, progress("Unknown", *told), now)
 
-        where = (DEPLOYMENTS, namespace_of(deployment), name_of(deployment))
-        self.store.modify(*where, noted, "status")
+        self.modify(DEPLOYMENTS, deployment, noted, "status")
 
     def _report(self, deployment: Obj, now: datetime, *, is_rollout: bool) -> None:
         family = self._family(deployment)
@@ -247,11 +246,6 @@ class Deployments(NamespacedController):
         timeout = times_out_at(told)
         if is_rollout and timeout is not None and timeout > now:
             self.wake_at(timeout)
-
-
-def _is_owned(replica_set: Obj, uid: str) -> bool:
-    owner = controller_ref(replica_set)
-    return owner is not None and bool(owner["uid"] == uid)
 
 
 def _revision(replica_set: Obj) -> int:
@@ -275,9 +269,5 @@ def _annotations(deployment: Obj, replica_set: Obj, revision: int) -> dict[str, 
     if _revision(replica_set) < revision:
         result[REVISION] = str(revision)
         if REVISION in mine:
-            result[_HISTORY] = ",".join(_earlier(mine))
+            result[_HISTORY] = ",".join(filter(None, (mine.get(_HISTORY), mine[REVISION])))
     return result
-
-
-def _earlier(annotations: Mapping[str, str]) -> Sequence[str]:
-    return [text for text in (annotations.get(_HISTORY), annotations[REVISION]) if text]

@@ -68,17 +68,12 @@ def is_complete(family: Family, status: Obj) -> bool:
     )
 
 
-def deadline_of(deployment: Obj) -> timedelta | None:
-    """Return within what time there must be progress, None for any."""
-    seconds: int | None = deployment["spec"].get("progressDeadlineSeconds", 600)
-    return None if seconds is None or seconds >= 2**31 - 1 else timedelta(seconds=seconds)
-
-
 def times_out_at(deployment: Obj) -> datetime | None:
     """Return when a rollout that is under way counts as stuck, None when none is."""
-    deadline, condition = deadline_of(deployment), condition_of(deployment, PROGRESSING)
-    if deadline is None or condition is None or condition["reason"] in {_COMPLETE, _TIMED_OUT}:
+    condition = condition_of(deployment, PROGRESSING)
+    if condition is None or condition["reason"] in {_COMPLETE, _TIMED_OUT}:
         return None
+    deadline = timedelta(seconds=deployment["spec"].get("progressDeadlineSeconds", 600))
     # The server keeps whole seconds, and it must be later than this.
     return datetime.fromisoformat(condition["lastUpdateTime"]) + deadline + timedelta(seconds=1)
 
@@ -115,9 +110,6 @@ def _set_progress(
     deployment: Obj, family: Family, before: Obj, counts: dict[str, int], now: datetime
 ) -> None:
     known = condition_of(deployment, PROGRESSING)
-    if deadline_of(deployment) is None:
-        _drop(deployment, PROGRESSING)
-        return
     is_old_news = known is not None and known["reason"] == _COMPLETE
     if is_old_news and counts["replicas"] == counts["updatedReplicas"]:
         return

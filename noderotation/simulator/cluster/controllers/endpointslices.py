@@ -45,7 +45,7 @@ class EndpointSlices(LevelTriggeredController):
         namespace = namespace_of(service)
         pods = [pod for pod in self.store.all(PODS, namespace) if _stands_for(pod, service)]
         wanted: Obj = {
-            "endpoints": [self._endpoint(pod, service) for pod in pods],
+            "endpoints": [self._endpoint(pod) for pod in pods],
             "ports": list(_ports(service, pods)),
         }
         there = next(
@@ -60,18 +60,16 @@ class EndpointSlices(LevelTriggeredController):
             new = _slice(service) | wanted
             self.attempt(uid_of(service), lambda: self.store.create(ENDPOINTSLICES, new))
         elif any(there[key] != value for key, value in wanted.items()):
-            where = (ENDPOINTSLICES, namespace, name_of(there))
-            self.store.modify(*where, lambda it: it.update(wanted))
+            self.modify(ENDPOINTSLICES, there, lambda it: it.update(wanted))
 
-    def _endpoint(self, pod: Obj, service: Obj) -> Obj:
+    def _endpoint(self, pod: Obj) -> Obj:
         serving, terminating = is_ready(pod), is_terminating(pod)
-        always = service["spec"].get("publishNotReadyAddresses") is True
         node = self.store.find(NODES, "", node_name_of(pod))
         zone = labels_of(node or {}).get(_ZONE)
         return {
             "addresses": [one["ip"] for one in pod["status"]["podIPs"]],
             "conditions": {
-                "ready": always or (serving and not terminating),
+                "ready": serving and not terminating,
                 "serving": serving,
                 "terminating": terminating,
             },

@@ -16,14 +16,14 @@ from noderotation.simulator.cluster.controllers.conditions import (
 )
 from noderotation.simulator.cluster.controllers.podfacts import is_active, is_ready, phase_of
 from noderotation.simulator.cluster.errors import ApiError
-from noderotation.simulator.cluster.objects import Obj, generation_of, name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, generation_of, name_of
 from noderotation.simulator.cluster.store.apierrors import RefusedError
+from noderotation.simulator.cluster.store.deletion import check_preconditions
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import PODDISRUPTIONBUDGETS, PODS
 from noderotation.simulator.cluster.store.store import ObjectStore
 
 REFUSAL: Final = "Cannot evict pod as it would violate the pod's disruption budget."
-_MOST_DISRUPTED: Final = 2000
 
 
 class BudgetRefusal(RefusedError):
@@ -66,10 +66,15 @@ def evict(
         for budget in budgets:
             if not _harms_nobody(budget, pod):
                 _grant(store, clock, budget, name, dry_run=dry_run)
-    _check_uid(pod, uid)
+    check_preconditions(PODS, pod, uid, "")
     if dry_run:
         return
-    _mark(store, clock, pod)
+    condition = pod_condition(
+        "DisruptionTarget", "True", "EvictionByEvictionAPI", "Eviction API: evicting"
+    )
+    store.modify(
+        PODS, namespace, name, lambda it: set_condition(it, clock.now(), condition), "status"
+    )
     store.delete(PODS, namespace, name, uid=uid, grace_seconds=grace_seconds)
 
 
@@ -92,9 +97,6 @@ def _grant(
     if int(status.get("observedGeneration") or 0) < generation_of(budget):
         still = f"The disruption budget {name_of(budget)} is still being processed by the server."
         raise BudgetRefusal(still, retry_after=10)
-    if len(status.get("disruptedPods") or {}) > _MOST_DISRUPTED:
-        message = "DisruptedPods map too big - too many evictions not confirmed by PDB controller"
-        raise ApiError(HTTPStatus.FORBIDDEN, "Forbidden", message)
     if int(status.get("disruptionsAllowed") or 0) <= 0:
         raise BudgetRefusal(_why(budget, status), retry_after=0)
     if dry_run:
@@ -126,24 +128,3 @@ def _why(budget: Obj, status: Obj) -> str:
             f"The disruption budget {name} needs {desired} healthy pods and has {healthy} currently"
         )
     return f"The disruption budget {name} does not allow evicting pods currently"
-
-
-def _check_uid(pod: Obj, uid: str) -> None:
-    if uid not in {"", uid_of(pod)}:
-        message = (
-            f'Operation cannot be fulfilled on Pod "{name_of(pod)}": the UID in the precondition '
-            f"({uid}) does not match the UID in record ({uid_of(pod)}). "
-            "The object might have been deleted and then recreated"
-        )
-        raise ApiError(HTTPStatus.CONFLICT, "Conflict", message)
-
-
-def _mark(store: ObjectStore, clock: VirtualClock, pod: Obj) -> None:
-    condition = pod_condition(
-        "DisruptionTarget", "True", "EvictionByEvictionAPI", "Eviction API: evicting"
-    )
-
-    def marked(it: Obj) -> None:
-        set_condition(it, clock.now(), condition)
-
-    store.modify(PODS, pod["metadata"]["namespace"], name_of(pod), marked, "status")

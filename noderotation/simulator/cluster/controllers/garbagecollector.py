@@ -1,13 +1,12 @@
 """The garbage collector: what belongs to nobody any more is deleted, and what waits for it may go.
 
 Owns who belongs to whom, learnt from the store's log and learnt anew if it is lost. An object that
-is deleted in the foreground goes when what blocks it has gone; one that is deleted as an orphan's
-owner goes when its dependents don't name it any more. Seen in Kubernetes v1.36.3
+is deleted in the foreground goes when what blocks it has gone. Orphaning is not modelled.
+Seen in Kubernetes v1.36.3
 ``pkg/controller/garbagecollector/garbagecollector.go`` (attemptToDeleteItem, classifyReferences,
-processDeletingDependentsItem, attemptToOrphanWorker) and ``graph_builder.go`` (processTransitions).
+processDeletingDependentsItem) and ``graph_builder.go`` (processTransitions).
 """
 
-from collections.abc import Iterator
 from datetime import datetime
 from typing import ClassVar, override
 
@@ -26,8 +25,6 @@ from noderotation.simulator.cluster.store.deletion import (
     BACKGROUND,
     FOREGROUND,
     FOREGROUND_FINALIZER,
-    ORPHAN,
-    ORPHAN_FINALIZER,
 )
 from noderotation.simulator.cluster.store.kinds import EVENTS, SERVED
 from noderotation.simulator.cluster.store.store import ObjectStore
@@ -73,8 +70,7 @@ class GarbageCollector(LevelTriggeredController):
             self._owners_of[uid] = owners
         for owner in owners:
             self._dependents.setdefault(owner, set()).add(item)
-        held = _is_held(obj, FOREGROUND_FINALIZER)
-        dependents = self._dependents.get(uid, set()) if held else set()
+        dependents = self._dependents.get(uid, set()) if _is_held(obj) else set()
         return {item} | dependents | self._known(before - owners)
 
     def _known(self, uids: frozenset[str]) -> set[_Item]:
@@ -84,11 +80,9 @@ class GarbageCollector(LevelTriggeredController):
         obj = self.store.find(*item)
         if obj is None:
             return
-        if _is_held(obj, ORPHAN_FINALIZER):
-            self._make_free(item, obj)
-        elif _is_held(obj, FOREGROUND_FINALIZER):
-            if not any(_blocks(one, obj) for _, one in self._dependents_of(obj)):
-                self._let_go(item, FOREGROUND_FINALIZER)
+        if _is_held(obj):
+            if not any(_blocks(one, obj) for one in self._dependents_of(obj)):
+                self.store.modify(*item, _let_go)
         elif _references(obj) and not is_terminating(obj):
             self._judge_owners(item, obj)
 
@@ -102,37 +96,16 @@ class GarbageCollector(LevelTriggeredController):
                 solid.append(reference)
         if not solid:
             # Whoever owns something itself is deleted in the way of its owner.
-            foreground = waiting and any(True for _ in self._dependents_of(obj))
-            policy = FOREGROUND if foreground else _policy_of(obj)
+            foreground = waiting and self._dependents_of(obj)
+            policy = FOREGROUND if foreground else BACKGROUND
             self.store.delete(*item, uid=uid_of(obj), propagation=policy)
         elif len(solid) < len(_references(obj)):
-            self._refer(item, solid)
+            self.store.modify(*item, lambda it: it["metadata"].update(ownerReferences=solid))
 
-    def _make_free(self, item: _Item, obj: Obj) -> None:
-        for dependent, one in list(self._dependents_of(obj)):
-            kept = [each for each in _references(one) if each["uid"] != uid_of(obj)]
-            self._refer(dependent, kept)
-        self._let_go(item, ORPHAN_FINALIZER)
-
-    def _refer(self, item: _Item, references: list[Obj]) -> None:
-        def kept(it: Obj) -> None:
-            it["metadata"]["ownerReferences"] = references
-
-        self.store.modify(*item, kept)
-
-    def _let_go(self, item: _Item, finalizer: str) -> None:
-        def freed(it: Obj) -> None:
-            it["metadata"]["finalizers"].remove(finalizer)
-
-        self.store.modify(*item, freed)
-
-    def _dependents_of(self, obj: Obj) -> Iterator[tuple[_Item, Obj]]:
-        """The objects that refer to this one now, in order."""
-        items = self._dependents.get(uid_of(obj), ())
-        for item in sorted(items, key=lambda one: (one[0].plural, one[1], one[2])):
-            found = self.store.find(*item)
-            if found is not None and uid_of(obj) in _owners(found):
-                yield item, found
+    def _dependents_of(self, obj: Obj) -> list[Obj]:
+        """The objects that refer to this one now."""
+        found = (self.store.find(*item) for item in self._dependents.get(uid_of(obj), ()))
+        return [one for one in found if one is not None and uid_of(obj) in _owners(one)]
 
     def _owner(self, reference: Obj, namespace: str) -> tuple[bool, bool]:
         """Whether an owner is there, and whether it waits for what it owns to go."""
@@ -143,7 +116,7 @@ class GarbageCollector(LevelTriggeredController):
         owner = self.store.find(resource, namespace, reference["name"])
         if owner is None or uid_of(owner) != reference["uid"]:
             return False, False
-        return True, _is_held(owner, FOREGROUND_FINALIZER)
+        return True, _is_held(owner)
 
 
 def _references(obj: Obj) -> list[Obj]:
@@ -155,9 +128,11 @@ def _owners(obj: Obj) -> frozenset[str]:
     return frozenset(reference["uid"] for reference in _references(obj))
 
 
-def _is_held(obj: Obj, finalizer: str) -> bool:
+def _is_held(obj: Obj) -> bool:
     """Whether it is being deleted and waits for the collector."""
-    return is_terminating(obj) and finalizer in (metadata_of(obj).get("finalizers") or ())
+    return is_terminating(obj) and FOREGROUND_FINALIZER in (
+        metadata_of(obj).get("finalizers") or ()
+    )
 
 
 def _blocks(dependent: Obj, owner: Obj) -> bool:
@@ -167,9 +142,5 @@ def _blocks(dependent: Obj, owner: Obj) -> bool:
     )
 
 
-def _policy_of(obj: Obj) -> str:
-    """What a finalizer that is there already asks for."""
-    finalizers = metadata_of(obj).get("finalizers") or ()
-    if ORPHAN_FINALIZER in finalizers:
-        return ORPHAN
-    return FOREGROUND if FOREGROUND_FINALIZER in finalizers else BACKGROUND
+def _let_go(obj: Obj) -> None:
+    obj["metadata"]["finalizers"].remove(FOREGROUND_FINALIZER)

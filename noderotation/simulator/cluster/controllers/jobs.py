@@ -21,14 +21,7 @@ from noderotation.simulator.cluster.controllers.podfacts import (
 )
 from noderotation.simulator.cluster.controllers.replicasets import by_worth
 from noderotation.simulator.cluster.controllers.template import pod_from
-from noderotation.simulator.cluster.objects import (
-    Obj,
-    annotations_of,
-    is_terminating,
-    name_of,
-    namespace_of,
-    uid_of,
-)
+from noderotation.simulator.cluster.objects import Obj, annotations_of, is_terminating, uid_of
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import JOBS, PODS
 
@@ -46,7 +39,7 @@ class Jobs(NamespacedController):
     def reconcile_namespace(self, namespace: str, now: datetime) -> None:
         for job in self.store.all(JOBS, namespace):
             if "selector" not in job["spec"]:
-                self.store.modify(JOBS, namespace_of(job), name_of(job), _generate_selector)
+                self.modify(JOBS, job, _generate_selector)
             elif not is_terminating(job) and not is_true(job, "Complete"):
                 pods = [
                     pod for pod in self.store.all(PODS, namespace) if is_owned_by(pod, uid_of(job))
@@ -60,7 +53,7 @@ class Jobs(NamespacedController):
         for _ in range(wanted - len(active)):
             self.attempt(uid_of(job), lambda: self.store.create(PODS, pod_from(job)))
         for pod in by_worth(active)[: max(len(active) - wanted, 0)]:
-            self.store.delete(PODS, namespace_of(pod), name_of(pod), uid=uid_of(pod))
+            self.delete(PODS, pod)
         status: Obj = {
             "active": len(active),
             "ready": sum(map(is_ready, active)),
@@ -75,7 +68,7 @@ class Jobs(NamespacedController):
         """Mark the Pods that have succeeded since the last sync, and return their number."""
         new = [p for p in pods if phase_of(p) == "Succeeded" and _COUNTED not in annotations_of(p)]
         for pod in new:
-            self.store.modify(PODS, namespace_of(pod), name_of(pod), _mark_counted)
+            self.modify(PODS, pod, _mark_counted)
         return len(new)
 
 

@@ -45,7 +45,6 @@ from noderotation.simulator.cluster.objects import (
     is_terminating,
     metadata_of,
     name_of,
-    namespace_of,
     uid_of,
 )
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
@@ -150,9 +149,8 @@ class Kubelets(LevelTriggeredController):
         return varied(span, self._pace.spread, self._rng)
 
     def _advance(self, pod: Obj, node: Obj, stage: str, now: datetime) -> None:
-        where = (PODS, namespace_of(pod), name_of(pod))
         if stage == "stop":
-            self.store.delete(*where, uid=uid_of(pod), grace_seconds=0)
+            self.delete(PODS, pod, grace_seconds=0)
             return
         is_ready_at_once = _ready_after(pod, node) is None
 
@@ -170,7 +168,7 @@ class Kubelets(LevelTriggeredController):
             else:
                 ready(it, now)
 
-        self.store.modify(*where, moved, "status")
+        self.modify(PODS, pod, moved, "status")
 
     def _run(self, pod: Obj, node: Obj, now: datetime, *, is_ready: bool) -> None:
         """Pull the Pod's images and start its containers, or report why that fails."""

@@ -12,8 +12,10 @@ from typing import ClassVar, Final, NamedTuple
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.clock import VirtualClock
+from noderotation.simulator.cluster.controllers.conditions import pod_condition, set_condition
 from noderotation.simulator.cluster.errors import ApiError
-from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
+from noderotation.simulator.cluster.objects import Obj, generation_of, name_of, namespace_of, uid_of
+from noderotation.simulator.cluster.store.kinds import PODS
 from noderotation.simulator.cluster.store.store import ObjectStore
 
 _FIRST_RETRY: Final = timedelta(milliseconds=5)
@@ -90,6 +92,29 @@ class LevelTriggeredController(ABC):
         self._refused.pop(key, None)
         return None
 
+    def modify(
+        self, resource: Resource, obj: Obj, change: Callable[[Obj], None], subresource: str = ""
+    ) -> bool:
+        """Let ``change`` work on the latest version of an object; False when it is gone or stays the same."""
+        return self.store.modify(resource, namespace_of(obj), name_of(obj), change, subresource)
+
+    def delete(self, resource: Resource, obj: Obj, grace_seconds: int | None = None) -> None:
+        """Delete this very object, and never a newer one of the same name."""
+        where = (resource, namespace_of(obj), name_of(obj))
+        self.store.delete(*where, uid=uid_of(obj), grace_seconds=grace_seconds)
+
+    def disrupt(self, pod: Obj, reason: str, message: str) -> None:
+        """Note on a Pod why it has to go, and delete it."""
+        condition = pod_condition("DisruptionTarget", "True", reason, message)
+
+        def marked(it: Obj) -> None:
+            set_condition(
+                it, self.clock.now(), {**condition, "observedGeneration": generation_of(it)}
+            )
+
+        self.modify(PODS, pod, marked, "status")
+        self.delete(PODS, pod)
+
     def put_status(self, resource: Resource, obj: Obj, status: Obj) -> None:
         """Write the status of an object, unless it is what it was."""
 
@@ -97,7 +122,7 @@ class LevelTriggeredController(ABC):
             it["status"] = status
 
         if obj.get("status") != status:
-            self.store.modify(resource, namespace_of(obj), name_of(obj), put, "status")
+            self.modify(resource, obj, put, "status")
 
     def _has_reason(self, revision: int, now: datetime) -> bool:
         if self._seen < 0 or (self._due is not None and self._due <= now):

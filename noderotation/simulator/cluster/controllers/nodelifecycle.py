@@ -1,6 +1,6 @@
 """What becomes of Nodes that aren't well, and of the Pods of Nodes that are gone.
 
-Owns the taints that follow from a Node's conditions and its cordon, and the end of orphaned Pods.
+Owns the taints that follow from a Node's readiness and its cordon, and the end of orphaned Pods.
 Leaves Pods that don't tolerate a taint to :mod:`noderotation.simulator.cluster.controllers.tainteviction`.
 Seen in Kubernetes v1.36.3 ``pkg/controller/nodelifecycle/node_lifecycle_controller.go``
 (doNoScheduleTaintingPass, doNoExecuteTaintingPass) and ``pkg/controller/podgc/gc_controller.go`` (gcOrphaned:
@@ -19,7 +19,7 @@ from noderotation.simulator.cluster.controllers.conditions import (
     set_condition,
 )
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
-from noderotation.simulator.cluster.objects import Obj, generation_of, name_of, namespace_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, generation_of, name_of
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
 from noderotation.simulator.cluster.scheduling.taints import NOT_READY, UNREACHABLE, UNSCHEDULABLE
 from noderotation.simulator.cluster.store.identity import stamp
@@ -28,15 +28,9 @@ from noderotation.simulator.cluster.store.store import ObjectStore
 
 QUARANTINE: Final = timedelta(seconds=40)
 _READINESS: Final = {"False": NOT_READY, "Unknown": UNREACHABLE}
-_PRESSURES: Final = {
-    "MemoryPressure": "node.kubernetes.io/memory-pressure",
-    "DiskPressure": "node.kubernetes.io/disk-pressure",
-    "PIDPressure": "node.kubernetes.io/pid-pressure",
-    "NetworkUnavailable": "node.kubernetes.io/network-unavailable",
-}
 _OURS: Final = frozenset(
     {
-        *((key, "NoSchedule") for key in (*_READINESS.values(), *_PRESSURES.values())),
+        *((key, "NoSchedule") for key in _READINESS.values()),
         (UNSCHEDULABLE, "NoSchedule"),
         (NOT_READY, "NoExecute"),
         (UNREACHABLE, "NoExecute"),
@@ -75,7 +69,7 @@ class NodeLifecycle(LevelTriggeredController):
             if not it["spec"]["taints"]:
                 del it["spec"]["taints"]
 
-        self.store.modify(NODES, "", name_of(node), tainted)
+        self.modify(NODES, node, tainted)
 
     def _remove_orphans(self, nodes: set[str], now: datetime) -> None:
         orphans = [
@@ -101,10 +95,9 @@ class NodeLifecycle(LevelTriggeredController):
             it["status"].update(phase="Failed", observedGeneration=generation_of(it))
 
         for pod in pods:
-            where = (PODS, namespace_of(pod), name_of(pod))
             if not is_finished(pod):
-                self.store.modify(*where, failed, "status")
-            self.store.delete(*where, uid=uid_of(pod), grace_seconds=0)
+                self.modify(PODS, pod, failed, "status")
+            self.delete(PODS, pod, grace_seconds=0)
 
 
 def _key(taint: Obj) -> tuple[str, str]:
@@ -121,10 +114,6 @@ def _wanted(node: Obj) -> set[tuple[str, str]]:
     elif readiness["status"] in _READINESS:
         key = _READINESS[readiness["status"]]
         wanted |= {(key, "NoSchedule"), (key, "NoExecute")}
-    for kind, key in _PRESSURES.items():
-        condition = condition_of(node, kind)
-        if condition is not None and condition["status"] == "True":
-            wanted.add((key, "NoSchedule"))
     if (node.get("spec") or {}).get("unschedulable") is True:
         wanted.add((UNSCHEDULABLE, "NoSchedule"))
     return wanted

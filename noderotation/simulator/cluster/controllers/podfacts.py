@@ -32,9 +32,9 @@ def is_active(pod: Obj) -> bool:
     return not is_finished(pod) and not is_terminating(pod)
 
 
-def is_owned_by(pod: Obj, uid: str) -> bool:
-    """Tell whether this is the controller that the Pod belongs to."""
-    owner = controller_ref(pod)
+def is_owned_by(obj: Obj, uid: str) -> bool:
+    """Tell whether this is the controller that a Pod or a ReplicaSet belongs to."""
+    owner = controller_ref(obj)
     return owner is not None and bool(owner["uid"] == uid)
 
 

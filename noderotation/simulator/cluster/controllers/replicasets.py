@@ -24,7 +24,6 @@ from noderotation.simulator.cluster.controllers.template import owner_reference,
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.objects import (
     Obj,
-    annotations_of,
     controller_ref,
     generation_of,
     is_terminating,
@@ -40,7 +39,6 @@ from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import PODS, REPLICASETS
 from noderotation.simulator.cluster.store.patching import MERGE_PATCH
 
-_DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 _PHASES: Final = {"Pending": 0, "Unknown": 1, "Running": 2}
 _FAILURE: Final = "ReplicaFailure"
 
@@ -100,7 +98,7 @@ class ReplicaSets(NamespacedController):
             "availableReplicas": sum(1 for at in moments if at is not None and at <= now),
         }
         leaving = sum(1 for pod in pods if is_terminating(pod) and not is_finished(pod))
-        conditions = _failures(replica_set, len(active), error, now)
+        conditions = _failures(replica_set, error, now)
         status = {
             "replicas": len(active),
             "terminatingReplicas": leaving,
@@ -114,16 +112,15 @@ class ReplicaSets(NamespacedController):
     def _manage(self, replica_set: Obj, active: Sequence[Obj]) -> ApiError | None:
         missing = int(replica_set["spec"].get("replicas", 1)) - len(active)
         for _ in range(missing):
-            error = self.attempt(uid_of(replica_set), lambda: self._create(replica_set))
+            error = self.attempt(
+                uid_of(replica_set), lambda: self.store.create(PODS, pod_from(replica_set))
+            )
             if error is not None:
                 return error
         if missing < 0:
             for pod in by_worth(active)[:-missing]:
-                self.store.delete(PODS, namespace_of(pod), name_of(pod), uid=uid_of(pod))
+                self.delete(PODS, pod)
         return None
-
-    def _create(self, replica_set: Obj) -> None:
-        self.store.create(PODS, pod_from(replica_set))
 
 
 def _selects(replica_set: Obj, pod: Obj) -> bool:
@@ -134,19 +131,18 @@ def _selects(replica_set: Obj, pod: Obj) -> bool:
 def by_worth(pods: Sequence[Obj]) -> list[Obj]:
     """Return Pods in the order in which they are given up.
 
-    First who has no Node, who is pending, who isn't ready, who costs least, who shares a Node with
+    First who has no Node, who is pending, who isn't ready, who shares a Node with
     most others, and who was ready or created last. Ages are compared as they are; the real one
     compares their logarithms and then the UIDs.
     """
     crowds = Counter(node_name_of(pod) for pod in pods)
 
-    def worth(pod: Obj) -> tuple[bool, int, bool, int, int, float, float]:
+    def worth(pod: Obj) -> tuple[bool, int, bool, int, float, float]:
         ready = available_at(pod, timedelta())
         return (
             bool(node_name_of(pod)),
             _PHASES.get(phase_of(pod), 1),
             ready is not None,
-            int(annotations_of(pod).get(_DELETION_COST) or 0),
             -crowds[node_name_of(pod)],
             -ready.timestamp() if ready is not None else 0.0,
             -datetime.fromisoformat(metadata_of(pod)["creationTimestamp"]).timestamp(),
@@ -160,19 +156,18 @@ def _fully_labelled(replica_set: Obj, active: Sequence[Obj]) -> int:
     return sum(1 for pod in active if wanted <= labels_of(pod).items())
 
 
-def _failures(replica_set: Obj, active: int, error: ApiError | None, now: datetime) -> list[Obj]:
+def _failures(replica_set: Obj, error: ApiError | None, now: datetime) -> list[Obj]:
     """Return the conditions: a failure that goes on keeps its first message."""
     known = condition_of(replica_set, _FAILURE)
     if error is None:
         return []
     if known is not None:
         return [known]
-    missing = active < int(replica_set["spec"].get("replicas", 1))
     return [
         {
             "type": _FAILURE,
             "status": "True",
-            "reason": "FailedCreate" if missing else "FailedDelete",
+            "reason": "FailedCreate",
             "message": str(error),
             "lastTransitionTime": stamp(now),
         }

@@ -31,15 +31,7 @@ from noderotation.simulator.cluster.controllers.preemption import (
     choose,
     may_not_preempt,
 )
-from noderotation.simulator.cluster.objects import (
-    Obj,
-    generation_of,
-    labels_of,
-    metadata_of,
-    name_of,
-    namespace_of,
-    uid_of,
-)
+from noderotation.simulator.cluster.objects import Obj, generation_of, labels_of, metadata_of
 from noderotation.simulator.cluster.scheduling.placement import (
     NO_NODES,
     Fitting,
@@ -112,7 +104,7 @@ class Scheduler(LevelTriggeredController):
             nominated = why.node if isinstance(why, Preemption) else ""
         if isinstance(why, Preemption):
             self._refuse(pod, message, nominated, now)
-            self._push_aside(why, now)
+            self._push_aside(why)
             return False
         if why == WAITING:
             # The end of a victim brings its next turn; until then it was told all there is.
@@ -139,7 +131,7 @@ class Scheduler(LevelTriggeredController):
             it.setdefault("status", {}).pop("nominatedNodeName", None)
             set_condition(it, now, pod_condition(SCHEDULED, "True"))
 
-        self.store.modify(PODS, namespace_of(pod), name_of(pod), bound, BINDING)
+        self.modify(PODS, pod, bound, BINDING)
 
     def _refuse(self, pod: Obj, message: str, nominated: str, now: datetime) -> None:
         condition = pod_condition(SCHEDULED, "False", "Unschedulable", message)
@@ -154,20 +146,13 @@ class Scheduler(LevelTriggeredController):
             else:
                 it["status"].pop("nominatedNodeName", None)
 
-        self.store.modify(PODS, namespace_of(pod), name_of(pod), refused, "status")
+        self.modify(PODS, pod, refused, "status")
 
-    def _push_aside(self, preemption: Preemption, now: datetime) -> None:
+    def _push_aside(self, preemption: Preemption) -> None:
         message = f"{_NAME}: preempting to accommodate a higher priority pod"
-        condition = pod_condition("DisruptionTarget", "True", BY_SCHEDULER, message)
         for victim in preemption.victims:
-            if not is_active(victim):
-                continue
-
-            def marked(it: Obj) -> None:
-                set_condition(it, now, {**condition, "observedGeneration": generation_of(it)})
-
-            self.store.modify(PODS, namespace_of(victim), name_of(victim), marked, "status")
-            self.store.delete(PODS, namespace_of(victim), name_of(victim), uid=uid_of(victim))
+            if is_active(victim):
+                self.disrupt(victim, BY_SCHEDULER, message)
 
 
 def _is_waiting(pod: Obj) -> bool:

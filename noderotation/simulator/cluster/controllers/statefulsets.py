@@ -1,24 +1,19 @@
 """StatefulSets: Pods with names of their own, one after the other or all at once.
 
-Owns Pods, order and status. Volumes aren't modelled, and neither are ControllerRevisions: a Pod below
-the partition that has to be made anew gets the present template. Seen in Kubernetes v1.36.3
+Owns Pods, order and status. Volumes, ControllerRevisions, partitions, ``ordinals`` and
+``minReadySeconds`` aren't modelled. Seen in Kubernetes v1.36.3
 ``pkg/controller/statefulset/stateful_set_control.go`` (updateStatefulSet, processReplica,
 processCondemned, updateStatefulSetAfterInvariantEstablished) and ``stateful_set_utils.go``.
 """
 
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.intorstring import scaled
 from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
-from noderotation.simulator.cluster.controllers.podfacts import (
-    available_at,
-    is_owned_by,
-    is_ready,
-    phase_of,
-)
+from noderotation.simulator.cluster.controllers.podfacts import is_owned_by, is_ready, phase_of
 from noderotation.simulator.cluster.controllers.template import hash_of, pod_from
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -45,14 +40,11 @@ class _Set:
     pods: dict[int, Obj]
     revision: str
     """The name of the present template's revision."""
-    now: datetime
 
     @property
     def wanted(self) -> range:
         """The ordinals that there are to be."""
-        spec: Obj = self.obj["spec"]
-        start = int((spec.get("ordinals") or {}).get("start") or 0)
-        return range(start, start + int(spec.get("replicas", 1)))
+        return range(int(self.obj["spec"].get("replicas", 1)))
 
     @property
     def condemned(self) -> list[Obj]:
@@ -68,22 +60,6 @@ class _Set:
         """Whether each Pod waits for the one before it."""
         return bool(self.obj["spec"].get("podManagementPolicy", "OrderedReady") == "OrderedReady")
 
-    @property
-    def min_ready(self) -> timedelta:
-        """How long a Pod must be ready to be available."""
-        return timedelta(seconds=self.obj["spec"].get("minReadySeconds") or 0)
-
-    def is_available(self, pod: Obj | None) -> bool:
-        """Tell whether a Pod is there to stay, runs, and has been ready for long enough."""
-        return pod is not None and not is_terminating(pod) and self.counts_as_available(pod)
-
-    def counts_as_available(self, pod: Obj) -> bool:
-        """Tell whether the status counts a Pod, even one that is leaving."""
-        if phase_of(pod) != "Running":
-            return False
-        since = available_at(pod, self.min_ready)
-        return since is not None and since <= self.now
-
 
 class StatefulSets(NamespacedController):
     """Creates, replaces and deletes the Pods of each set."""
@@ -94,7 +70,7 @@ class StatefulSets(NamespacedController):
     def reconcile_namespace(self, namespace: str, now: datetime) -> None:
         for obj in self.store.all(STATEFULSETS, namespace):
             revision = f"{name_of(obj)}-{hash_of(obj['spec']['template'])}"
-            present = _Set(obj, self._pods(obj), revision, now)
+            present = _Set(obj, self._pods(obj), revision)
             if not is_terminating(obj) and not self._fill(present) and not self._shrink(present):
                 self._update(present)
             # As it was before: what was done shows next time, as on the real control plane.
@@ -115,12 +91,12 @@ class StatefulSets(NamespacedController):
             pod = there.pods.get(index)
             if pod is not None and is_finished(pod):
                 if not is_terminating(pod):
-                    self._delete(pod)
+                    self.delete(PODS, pod)
                 waits = True
             elif pod is None:
                 self._create(there, index)
                 waits = waits or there.is_ordered
-            elif there.is_ordered and not there.is_available(pod):
+            elif there.is_ordered and not _is_available(pod):
                 waits = True
             if waits and there.is_ordered:
                 return True
@@ -131,16 +107,16 @@ class StatefulSets(NamespacedController):
         condemned = there.condemned
         unhealthy = [there.pods.get(index) for index in there.wanted]
         known = [*unhealthy, *condemned[::-1]]
-        first_unhealthy = next((pod for pod in known if not there.is_available(pod)), None)
+        first_unhealthy = next((pod for pod in known if not _is_available(pod)), None)
         acted = False
         for pod in condemned:
             if is_terminating(pod):
                 if there.is_ordered:
                     return True
                 continue
-            if there.is_ordered and not there.is_available(pod) and pod is not first_unhealthy:
+            if there.is_ordered and not _is_available(pod) and pod is not first_unhealthy:
                 return True
-            self._delete(pod)
+            self.delete(PODS, pod)
             acted = True
             if there.is_ordered:
                 return True
@@ -155,12 +131,12 @@ class StatefulSets(NamespacedController):
         share = rolling.get("maxUnavailable", 1)
         allowed = max(1, scaled(share, len(there.wanted), round_up=False))
         pods = [there.pods.get(index) for index in there.wanted]
-        allowed -= sum(1 for pod in pods if not there.is_available(pod))
-        for pod in pods[int(rolling.get("partition") or 0) :][::-1]:
+        allowed -= sum(1 for pod in pods if not _is_available(pod))
+        for pod in reversed(pods):
             if pod is None or is_terminating(pod) or _revision(pod) == there.revision:
                 continue
             if allowed > 0:
-                self._delete(pod)
+                self.delete(PODS, pod)
                 allowed -= 1
 
     def _create(self, there: _Set, index: int) -> None:
@@ -176,15 +152,8 @@ class StatefulSets(NamespacedController):
             pod["spec"]["subdomain"] = obj["spec"]["serviceName"]
         self.attempt(f"{uid_of(obj)}/{index}", lambda: self.store.create(PODS, pod))
 
-    def _delete(self, pod: Obj) -> None:
-        self.store.delete(PODS, namespace_of(pod), name_of(pod), uid=uid_of(pod))
-
     def _report(self, there: _Set) -> None:
         pods = list(there.pods.values())
-        for pod in pods:
-            since = available_at(pod, there.min_ready)
-            if since is not None and since > there.now:
-                self.wake_at(since)
         running = [pod for pod in pods if phase_of(pod) == "Running" and is_ready(pod)]
         status: Obj = there.obj.get("status") or {}
         updated = [pod for pod in pods if _counts(pod, there.revision)]
@@ -195,18 +164,24 @@ class StatefulSets(NamespacedController):
             "currentReplicas": sum(1 for pod in pods if _counts(pod, current)),
             "updatedReplicas": len(updated),
         }
-        available = sum(1 for pod in pods if there.counts_as_available(pod))
         told = {
             "observedGeneration": generation_of(there.obj),
             "replicas": len(pods),
             # Zeros aren't written.
             **{key: count for key, count in counts.items() if count},
-            "availableReplicas": available,
+            "availableReplicas": len(running),
             "currentRevision": current,
             "updateRevision": there.revision,
             "collisionCount": 0,
         }
         self.put_status(STATEFULSETS, there.obj, told)
+
+
+def _is_available(pod: Obj | None) -> bool:
+    """Tell whether a Pod is there to stay, runs, and is ready."""
+    return (
+        pod is not None and not is_terminating(pod) and phase_of(pod) == "Running" and is_ready(pod)
+    )
 
 
 def _revision(pod: Obj) -> str:

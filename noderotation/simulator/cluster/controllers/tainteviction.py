@@ -10,16 +10,8 @@ from datetime import datetime, timedelta
 from typing import ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
-from noderotation.simulator.cluster.controllers.conditions import pod_condition, set_condition
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
-from noderotation.simulator.cluster.objects import (
-    Obj,
-    generation_of,
-    is_terminating,
-    name_of,
-    namespace_of,
-    uid_of,
-)
+from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of
 from noderotation.simulator.cluster.scheduling.snapshot import node_name_of
 from noderotation.simulator.cluster.scheduling.taints import tolerations_for
 from noderotation.simulator.cluster.store.kinds import NODES, PODS
@@ -41,24 +33,10 @@ class TaintEviction(LevelTriggeredController):
                 continue
             due = _due(pod, taints, now)
             if due is not None and due <= now:
-                self._evict(pod, now)
+                message = "Taint manager: deleting due to NoExecute taint"
+                self.disrupt(pod, "DeletionByTaintManager", message)
             elif due is not None:
                 self.wake_at(due)
-
-    def _evict(self, pod: Obj, now: datetime) -> None:
-        condition = pod_condition(
-            "DisruptionTarget",
-            "True",
-            "DeletionByTaintManager",
-            "Taint manager: deleting due to NoExecute taint",
-        )
-
-        def marked(it: Obj) -> None:
-            set_condition(it, now, {**condition, "observedGeneration": generation_of(it)})
-
-        where = (PODS, namespace_of(pod), name_of(pod))
-        self.store.modify(*where, marked, "status")
-        self.store.delete(*where, uid=uid_of(pod))
 
 
 def _no_execute(node: Obj) -> list[Obj]:

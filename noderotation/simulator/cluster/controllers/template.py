@@ -7,7 +7,6 @@ template; here it is a checksum of its JSON, in the same letters. Seen in Kubern
 """
 
 import json
-from typing import Final
 from zlib import crc32
 
 from noderotation.simulator.cluster.objects import (
@@ -19,15 +18,13 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
     uid_of,
 )
-from noderotation.simulator.cluster.store.identity import copied
-
-_LETTERS: Final = "bcdfghjklmnpqrstvwxz2456789"
+from noderotation.simulator.cluster.store.identity import LETTERS, copied
 
 
 def hash_of(template: Obj) -> str:
     """Return the hash of a template, in letters that make no words."""
     value = crc32(json.dumps(template, sort_keys=True).encode())
-    return "".join(_LETTERS[ord(digit) % len(_LETTERS)] for digit in str(value))
+    return "".join(LETTERS[ord(digit) % len(LETTERS)] for digit in str(value))
 
 
 def owner_reference(owner: Obj) -> Obj:

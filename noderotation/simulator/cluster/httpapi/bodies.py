@@ -23,14 +23,9 @@ NOT_SERVED: Final = Answer(HTTPStatus.NOT_FOUND, b"404 page not found\n", "text/
 _METADATA_ONLY: Final = re.compile(r"; *as=(PartialObjectMetadata(?:List)?)\b")
 
 
-def encoded(value: Mapping[str, object]) -> bytes:
-    """Write a JSON object."""
-    return to_json(value)
-
-
 def answer(value: Mapping[str, object], status: int = HTTPStatus.OK) -> Answer:
     """Answer with an object."""
-    return Answer(status, encoded(value))
+    return Answer(status, to_json(value))
 
 
 def text(words: str) -> Answer:
@@ -58,7 +53,7 @@ def refused(error: ApiError) -> Answer:
     body = failure(error)
     wait: object = body.get("details", {}).get("retryAfterSeconds")
     headers = {"Retry-After": str(wait)} if wait else {}
-    return Answer(error.status, encoded(body), headers=headers)
+    return Answer(error.status, to_json(body), headers=headers)
 
 
 def success(status: int = HTTPStatus.OK, details: Obj | None = None) -> Answer:

@@ -5,7 +5,6 @@ apimachinery v0.36.3 pkg/apis/meta/v1/types.go (APIResourceList).
 """
 
 from collections.abc import Iterable, Mapping
-from types import MappingProxyType
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource
@@ -16,28 +15,7 @@ from noderotation.simulator.cluster.objects import Obj, group_of
 
 _VERBS: Final = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 _STATUS_VERBS: Final = ["get", "patch", "update"]
-_SHORT_NAMES: Final[Mapping[str, list[str]]] = MappingProxyType(
-    {
-        "pods": ["po"],
-        "nodes": ["no"],
-        "namespaces": ["ns"],
-        "configmaps": ["cm"],
-        "services": ["svc"],
-        "serviceaccounts": ["sa"],
-        "events": ["ev"],
-        "resourcequotas": ["quota"],
-        "deployments": ["deploy"],
-        "replicasets": ["rs"],
-        "statefulsets": ["sts"],
-        "daemonsets": ["ds"],
-        "poddisruptionbudgets": ["pdb"],
-        "priorityclasses": ["pc"],
-        "decoratorcontrollers": ["dec", "decorators"],
-    }
-)
-_IN_ALL: Final = frozenset(
-    {"pods", "services", "deployments", "replicasets", "statefulsets", "daemonsets"}
-)
+_SHORT_NAMES: Final = {"pods": ["po"], "nodes": ["no"], "poddisruptionbudgets": ["pdb"]}
 _VERSION: Final = {
     "major": "1",
     "minor": "37",
@@ -91,8 +69,6 @@ def _entries(resource: Resource, own: list[str]) -> list[Obj]:
     }
     if resource.plural in _SHORT_NAMES:
         entry["shortNames"] = _SHORT_NAMES[resource.plural]
-    if resource.plural in _IN_ALL:
-        entry["categories"] = ["all"]
     below = {"singularName": "", "namespaced": resource.namespaced, "kind": resource.kind}
     entries = [entry]
     if resource.has_status:

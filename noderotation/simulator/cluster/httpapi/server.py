@@ -150,20 +150,11 @@ class ApiServer:
                 return self._write(verb, target, request)
 
     def _write(self, verb: str, target: Target, request: Request) -> Answer:
-        if "protobuf" in request.content_type:
-            # The generators of kubectl (`create configmap`) send it; nothing of ours does.
-            raise RefusedError(
-                HTTPStatus.UNSUPPORTED_MEDIA_TYPE,
-                "UnsupportedMediaType",
-                f"415: Unsupported Media Type: {request.content_type}",
-                {},
-            )
         writes: Mapping[tuple[str, bool], Callable[[Target, Request], Answer]] = {
             ("create", False): self._writer.create,
             ("update", True): self._writer.update,
             ("patch", True): self._writer.patch,
             ("delete", True): self._writer.delete,
-            ("deletecollection", False): self._writer.delete_all,
         }
         write = writes.get((verb, bool(target.name)))
         if write is None:

@@ -10,7 +10,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
-from noderotation.simulator.cluster.httpapi.bodies import encoded, failure
+from pydantic_core import to_json
+
+from noderotation.simulator.cluster.httpapi.bodies import failure
 from noderotation.simulator.cluster.httpapi.httpserver import Request
 from noderotation.simulator.cluster.httpapi.reading import matcher_of
 from noderotation.simulator.cluster.httpapi.targets import Target, is_set
@@ -22,8 +24,6 @@ from noderotation.simulator.cluster.store.store import ObjectStore, StoreEvent
 
 _DEFAULT_SECONDS: Final = 1800.0
 _LOOK_AGAIN_SECONDS: Final = 0.5
-_BOOKMARK_SECONDS: Final = 60.0
-_INITIAL_END: Final = {"k8s.io/initial-events-end": "true"}
 
 type Event = tuple[str, Obj]
 type Key = tuple[str, str]
@@ -36,7 +36,6 @@ class _Watch:
     store: ObjectStore
     target: Target
     matcher: Matcher
-    bookmarks: bool
     told: int
     there: dict[Key, Obj] = field(default_factory=dict)
 
@@ -68,14 +67,18 @@ class _Watch:
             if told is not None:
                 yield told
 
-    def bookmark(self, annotations: dict[str, str] | None = None) -> Event:
-        """Tell up to where everything has been told."""
-        metadata: Obj = {"resourceVersion": str(self.told)}
-        if annotations:
-            metadata["annotations"] = annotations
+    def end_of_initial(self) -> Event:
+        """Tell that everything that was there has been told. No other bookmark is ever sent."""
+        metadata = {
+            "resourceVersion": str(self.told),
+            "annotations": {"k8s.io/initial-events-end": "true"},
+        }
         resource = self.target.resource
-        kind = {"kind": resource.kind, "apiVersion": resource.api_version}
-        return "BOOKMARK", {**kind, "metadata": metadata}
+        return "BOOKMARK", {
+            "kind": resource.kind,
+            "apiVersion": resource.api_version,
+            "metadata": metadata,
+        }
 
     def _event_of(self, event: StoreEvent) -> Event | None:
         target = self.target
@@ -110,47 +113,28 @@ def watch(
     if not version.isdecimal():
         raise bad_request(f"resourceVersion: Invalid value: {version!r}")
     seconds = float(request.query.get("timeoutSeconds") or _DEFAULT_SECONDS)
-    bookmarks = is_set(request, "allowWatchBookmarks")
-    opened = _Watch(store, target, matcher, bookmarks, int(version))
-    wants_all = version == "0" or is_set(request, "sendInitialEvents")
-    return _lines(opened, seconds, stopped, wants_all=wants_all, request=request)
+    opened = _Watch(store, target, matcher, int(version))
 
-
-def _lines(
-    opened: _Watch,
-    seconds: float,
-    stopped: Callable[[], bool],
-    *,
-    wants_all: bool,
-    request: Request,
-) -> Iterator[bytes]:
-    if opened.told > opened.store.revision:
-        yield _line("ERROR", failure(too_old(str(opened.told))))
-        return
-    if wants_all:
-        yield from (_line(*event) for event in opened.initial())
-        if is_set(request, "sendInitialEvents"):
-            yield _line(*opened.bookmark(_INITIAL_END))
-    else:
-        opened.recall(opened.told)
-    yield from _news(opened, time.monotonic() + seconds, stopped)
-
-
-def _news(opened: _Watch, end: float, stopped: Callable[[], bool]) -> Iterator[bytes]:
-    next_bookmark = time.monotonic() + _BOOKMARK_SECONDS
-    while not stopped():
-        yield from (_line(*event) for event in opened.news())
-        now = time.monotonic()
-        if opened.bookmarks and now >= min(next_bookmark, end):
-            yield _line(*opened.bookmark())
-            next_bookmark = now + _BOOKMARK_SECONDS
-        if now >= end:
+    def events() -> Iterator[Event]:
+        if opened.told > store.revision:
+            yield "ERROR", failure(too_old(str(opened.told)))
             return
-        opened.store.wait_for_change(opened.told, min(_LOOK_AGAIN_SECONDS, end - now))
+        if is_set(request, "sendInitialEvents"):
+            yield from opened.initial()
+            yield opened.end_of_initial()
+        elif version == "0":
+            yield from opened.initial()
+        else:
+            opened.recall(opened.told)
+        end = time.monotonic() + seconds
+        while not stopped():
+            yield from opened.news()
+            left = end - time.monotonic()
+            if left <= 0:
+                return
+            store.wait_for_change(opened.told, min(_LOOK_AGAIN_SECONDS, left))
 
-
-def _line(event: str, obj: Obj) -> bytes:
-    return encoded({"type": event, "object": obj}) + b"\n"
+    return (to_json({"type": event, "object": obj}) + b"\n" for event, obj in events())
 
 
 def _key(obj: Obj) -> Key:

@@ -8,23 +8,10 @@ from http import HTTPStatus
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource
-from noderotation.simulator.cluster.httpapi.bodies import (
-    answer,
-    decoded,
-    decoded_object,
-    deleted,
-    success,
-)
+from noderotation.simulator.cluster.httpapi.bodies import answer, decoded, decoded_object, deleted
 from noderotation.simulator.cluster.httpapi.httpserver import Answer, Request
-from noderotation.simulator.cluster.httpapi.reading import matcher_of
 from noderotation.simulator.cluster.httpapi.targets import Target
-from noderotation.simulator.cluster.objects import (
-    Obj,
-    metadata_of,
-    name_of,
-    namespace_of,
-    resource_version_of,
-)
+from noderotation.simulator.cluster.objects import Obj, metadata_of, name_of, resource_version_of
 from noderotation.simulator.cluster.store import deletion, patching
 from noderotation.simulator.cluster.store.apierrors import (
     FieldProblem,
@@ -48,7 +35,7 @@ _PATCHES: Final = (
     patching.STRATEGIC_PATCH,
     patching.APPLY_PATCH,
 )
-_POLICIES: Final = (deletion.FOREGROUND, deletion.BACKGROUND, deletion.ORPHAN)
+_POLICIES: Final = (deletion.FOREGROUND, deletion.BACKGROUND)
 _OPTIONS: Final = {
     "POST": "CreateOptions",
     "PUT": "UpdateOptions",
@@ -112,36 +99,23 @@ class Writer:
     def delete(self, target: Target, request: Request) -> Answer:
         """Delete one object as the options say."""
         options = decoded_object(request.body)
-        gone = self._delete(target, target.place, target.name, options, request)
-        kind = stored_kind(target.resource)
-        left = self._store.find(kind, target.place, target.name)
-        if left is None and not answers_with_the_deleted(kind):
-            return deleted(target.resource, gone)
-        return answer(from_stored(target.resource, gone))
-
-    def delete_all(self, target: Target, request: Request) -> Answer:
-        """Delete every object that the query means."""
-        options, matcher = decoded_object(request.body), matcher_of(target, request)
-        for obj in self._store.all(stored_kind(target.resource), target.namespace):
-            if matcher.matches(from_stored(target.resource, obj)):
-                self._delete(target, namespace_of(obj), name_of(obj), options, request)
-        return success()
-
-    def _delete(
-        self, target: Target, namespace: str, name: str, options: Obj, request: Request
-    ) -> Obj:
         preconditions: Obj = options.get("preconditions") or {}
         grace: object = options.get("gracePeriodSeconds", request.query.get("gracePeriodSeconds"))
-        return self._store.delete(
-            stored_kind(target.resource),
-            namespace,
-            name,
+        kind = stored_kind(target.resource)
+        gone = self._store.delete(
+            kind,
+            target.place,
+            target.name,
             uid=preconditions.get("uid") or "",
             resource_version=preconditions.get("resourceVersion") or "",
             grace_seconds=None if grace is None else int(str(grace)),
             propagation=_propagation(options, request),
             dry_run=is_dry_run(request) or bool(options.get("dryRun")),
         )
+        left = self._store.find(kind, target.place, target.name)
+        if left is None and not answers_with_the_deleted(kind):
+            return deleted(target.resource, gone)
+        return answer(from_stored(target.resource, gone))
 
     def _patch_event(
         self, target: Target, patch: Obj | list[Obj], content_type: str, *, dry_run: bool
@@ -182,10 +156,7 @@ def _propagation(options: Obj, request: Request) -> str:
         raise invalid(
             kind, "", FieldProblem("propagationPolicy", "FieldValueNotSupported", message)
         )
-    orphan = options.get("orphanDependents")
-    if orphan is None:
-        return chosen
-    return deletion.ORPHAN if orphan else deletion.BACKGROUND
+    return chosen
 
 
 def is_dry_run(request: Request) -> bool:

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from noderotation.simulator.cluster.controllers.conditions import condition_of
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.times import moment_of
 from noderotation.simulator.cluster.objects import Obj, generation_of, is_terminating, metadata_of
 from noderotation.simulator.cluster.store.identity import stamp
 
@@ -19,21 +19,10 @@ OF_POOLS: Final = ("ValidationSucceeded", "NodeClassReady")
 _UNHEALTHY: Final = frozenset({"False", "Unknown"})
 
 
-def condition_of(obj: Obj, kind: str) -> Obj | None:
-    """Return the condition of this type, None when there is none."""
-    conditions: list[Obj] = (obj.get("status") or {}).get("conditions") or []
-    return next((one for one in conditions if one.get("type") == kind), None)
-
-
-def is_true(obj: Obj, kind: str) -> bool:
-    """Tell whether the condition is there and True."""
-    return (condition_of(obj, kind) or {}).get("status") == "True"
-
-
 def changed_at(obj: Obj, kind: str) -> datetime | None:
     """Return the condition's last transition, None when it isn't there."""
     condition = condition_of(obj, kind)
-    return None if condition is None else moment_of(condition["lastTransitionTime"])
+    return None if condition is None else datetime.fromisoformat(condition["lastTransitionTime"])
 
 
 @dataclass(frozen=True, slots=True)

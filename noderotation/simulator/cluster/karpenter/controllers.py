@@ -36,7 +36,7 @@ class Karpenter:
         rng: Random,
         catalogue: Catalogue | None = None,
         *,
-        evict: EvictionCall | None = None,
+        evict: EvictionCall,
     ) -> None:
         """Without a catalogue there are KWOK's own instance types.
 

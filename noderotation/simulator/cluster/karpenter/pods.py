@@ -4,13 +4,14 @@ Owns the predicates of ``pkg/utils/pod/scheduling.go`` and ``pkg/utils/pdb/pdb.g
 nodes, which are moved, which are evicted and which hold a drain up.
 """
 
-import contextlib
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
 from typing import Final
 
+from noderotation.simulator.cluster.controllers.conditions import condition_of
+from noderotation.simulator.cluster.controllers.podfacts import is_active, priority_of
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.times import deleted_at, moment_of, span_of
+from noderotation.simulator.cluster.karpenter.times import deleted_at, span_of
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -20,18 +21,13 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
 )
 from noderotation.simulator.cluster.scheduling.nodeaffinity import heaviest_preference, node_terms
-from noderotation.simulator.cluster.scheduling.snapshot import is_finished
+from noderotation.simulator.cluster.scheduling.snapshot import is_finished, node_name_of
 from noderotation.simulator.cluster.scheduling.taints import tolerates
 from noderotation.simulator.cluster.selectors import selector_from
 
 STUCK_AFTER: Final = timedelta(minutes=1)
 """How long after its grace a terminating Pod still holds a drain up."""
 _CRITICAL: Final = frozenset({"system-cluster-critical", "system-node-critical"})
-
-
-def is_active(pod: Obj) -> bool:
-    """Tell whether it is neither finished nor terminating."""
-    return not is_finished(pod) and not is_terminating(pod)
 
 
 def is_of_daemon_set(pod: Obj) -> bool:
@@ -46,16 +42,10 @@ def is_critical(pod: Obj) -> bool:
 
 def is_provisionable(pod: Obj) -> bool:
     """Tell whether it brings a node: the scheduler found no place, and isn't preempting for it."""
-    status: Obj = pod.get("status") or {}
-    conditions: list[Obj] = status.get("conditions") or []
-    is_refused = any(
-        one.get("type") == "PodScheduled" and one.get("reason") == "Unschedulable"
-        for one in conditions
-    )
     return (
-        is_refused
-        and not (pod.get("spec") or {}).get("nodeName")
-        and not status.get("nominatedNodeName")
+        (condition_of(pod, "PodScheduled") or {}).get("reason") == "Unschedulable"
+        and not node_name_of(pod)
+        and not pod["status"].get("nominatedNodeName")
         and not is_of_daemon_set(pod)
         and not _is_static(pod)
     )
@@ -87,14 +77,14 @@ def is_reschedulable(pod: Obj) -> bool:
     return moves and not is_of_daemon_set(pod) and not _is_static(pod)
 
 
-def is_drainable(pod: Obj, now: datetime) -> bool:
-    """Tell whether a drain has to do with it at all."""
-    return not _tolerates_disruption(pod) and not _is_stuck(pod, now) and not _is_static(pod)
-
-
 def holds_up_drain(pod: Obj, now: datetime) -> bool:
     """Tell whether a drain waits for it."""
-    return not is_finished(pod) and is_drainable(pod, now)
+    return (
+        not is_finished(pod)
+        and not _tolerates_disruption(pod)
+        and not _is_stuck(pod, now)
+        and not _is_static(pod)
+    )
 
 
 def is_evictable(pod: Obj, now: datetime) -> bool:
@@ -124,7 +114,7 @@ def is_protected(pod: Obj, now: datetime) -> bool:
     if span is None or span <= timedelta(0):
         return False
     started: str | None = (pod.get("status") or {}).get("startTime")
-    return started is None or now - moment_of(started) < span
+    return started is None or now - datetime.fromisoformat(started) < span
 
 
 def protected_until(pod: Obj) -> datetime | None:
@@ -134,16 +124,12 @@ def protected_until(pod: Obj) -> datetime | None:
         span = span_of(annotations_of(pod).get(names.DO_NOT_DISRUPT))
     except ValueError:
         return None
-    return None if span is None or started is None else moment_of(started) + span
+    return None if span is None or started is None else datetime.fromisoformat(started) + span
 
 
 def eviction_cost(pod: Obj) -> float:
-    """Return how much moving it counts: 1, more or less by its annotation and priority."""
-    cost = 1.0
-    with contextlib.suppress(ValueError):
-        cost += float(annotations_of(pod).get(names.DELETION_COST) or 0) / 2**27
-    cost += float((pod.get("spec") or {}).get("priority") or 0) / 2**25
-    return max(-10.0, min(10.0, cost))
+    """Return how much moving it counts: 1, more or less by its priority. Deletion costs are not modelled."""
+    return max(-10.0, min(10.0, 1.0 + priority_of(pod) / 2**25))
 
 
 class BudgetLimits:
@@ -172,7 +158,7 @@ class BudgetLimits:
             and self._allows(pod, now, _blocks_always)
         )
 
-    def _allows(self, pod: Obj, now: datetime, blocks: object) -> bool:
+    def _allows(self, pod: Obj, now: datetime, blocks: Callable[[Obj], bool]) -> bool:
         if not is_evictable(pod, now):
             return True
         matching = [
@@ -184,7 +170,7 @@ class BudgetLimits:
             return False
         if not matching or (_lets_unhealthy_go(matching[0]) and _is_unready(pod)):
             return True
-        return not (callable(blocks) and blocks(matching[0]))
+        return not blocks(matching[0])
 
 
 def grace_of(pod: Obj) -> timedelta:
@@ -214,8 +200,7 @@ def _is_stuck(pod: Obj, now: datetime) -> bool:
 
 
 def _is_unready(pod: Obj) -> bool:
-    conditions: list[Obj] = (pod.get("status") or {}).get("conditions") or []
-    return any(one.get("type") == "Ready" and one.get("status") == "False" for one in conditions)
+    return (condition_of(pod, "Ready") or {}).get("status") == "False"
 
 
 def _lets_unhealthy_go(budget: Obj) -> bool:

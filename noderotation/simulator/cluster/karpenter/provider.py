@@ -17,8 +17,8 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import is_true
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodepool.template import is_managed_claim, spec_of
 from noderotation.simulator.cluster.karpenter.provisioning.offers import (
@@ -27,7 +27,7 @@ from noderotation.simulator.cluster.karpenter.provisioning.offers import (
     requirements_from,
 )
 from noderotation.simulator.cluster.karpenter.quantities import resource_list
-from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, Timers
+from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.times import span_of
 from noderotation.simulator.cluster.karpenter.view import (
     provider_id_of,
@@ -81,7 +81,6 @@ class Provider(Reconciler):
     def __init__(self, context: Context) -> None:
         """Begin with no instance on its way."""
         super().__init__(context)
-        self._timers = Timers()
         self._launches = 0
 
     @override
@@ -89,7 +88,7 @@ class Provider(Reconciler):
         view = self.context.view()
         for claim in view.claims:
             if self._awaits_node(claim) and view.node_of(claim) is None:
-                self._bring_node(claim, now)
+                self._bring_node(claim)
         for node in self.store.all(NODES):
             if provider_id_of(node).startswith(names.PROVIDER_PREFIX) and not ready_condition(node):
                 self._make_ready(node, now)
@@ -116,7 +115,7 @@ class Provider(Reconciler):
         """End an instance: a Node that was never registered goes with it."""
         node = self.context.view().node_of(claim)
         if node is not None and not is_terminating(node):
-            self.store.delete(NODES, "", name_of(node), uid=uid_of(node))
+            self.delete(NODES, node)
 
     def _instance_name(self, claim: Obj) -> str:
         rng = self.context.rng
@@ -132,29 +131,17 @@ class Provider(Reconciler):
             and not is_true(claim, names.REGISTERED)
         )
 
-    def _bring_node(self, claim: Obj, now: datetime) -> None:
-        delay: str | None = spec_of(_class_of(self.store, claim) or {}).get("nodeRegistrationDelay")
-
-        def span() -> timedelta:
-            return self.context.vary(self.context.pace.register) + (span_of(delay) or timedelta())
-
-        key = f"node {uid_of(claim)}"
-        due = self._timers.due(key, now, span)
-        if due > now:
-            self.wake_at(due)
-            return
-        self._timers.forget(key)
-        self.store.create(NODES, _node_of(claim))
+    def _bring_node(self, claim: Obj) -> None:
+        delay = span_of(spec_of(_class_of(self.store, claim) or {}).get("nodeRegistrationDelay"))
+        if self.has_taken(
+            f"node {uid_of(claim)}", self.context.pace.register, delay or timedelta()
+        ):
+            self.store.create(NODES, _node_of(claim))
 
     def _make_ready(self, node: Obj, now: datetime) -> None:
-        key = f"ready {uid_of(node)}"
-        due = self._timers.due(key, now, lambda: self.context.vary(self.context.pace.node_ready))
-        if due > now:
-            self.wake_at(due)
-            return
-        self._timers.forget(key)
-        self.store.modify(NODES, "", name_of(node), lambda obj: _set_ready(obj, now), "status")
-        self.store.modify(NODES, "", name_of(node), _drop_not_ready_taint)
+        if self.has_taken(f"ready {uid_of(node)}", self.context.pace.node_ready):
+            self.modify(NODES, node, lambda obj: _set_ready(obj, now), "status")
+            self.modify(NODES, node, lambda obj: drop_taint(obj, names.NOT_READY))
 
 
 def current_image(store: ObjectStore, claim: Obj) -> str:
@@ -265,8 +252,10 @@ def _conditions(since: str, now: str) -> Iterable[Obj]:
         }
 
 
-def _drop_not_ready_taint(node: Obj) -> None:
-    drop_taint(node, names.NOT_READY)
+def add_taint(node: Obj, taint: Obj) -> None:
+    """Put a taint on a Node, in place, unless the Node has it."""
+    if not names.has_taint(node, taint):
+        node["spec"]["taints"] = [*(node["spec"].get("taints") or ()), dict(taint)]
 
 
 def drop_taint(node: Obj, taint: Obj) -> None:

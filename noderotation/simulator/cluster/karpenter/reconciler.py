@@ -3,7 +3,7 @@
 Leaves when to look to :mod:`noderotation.simulator.cluster.controllers.leveltriggered`.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from datetime import datetime, timedelta
 
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
@@ -17,30 +17,27 @@ class Reconciler(LevelTriggeredController):
         """Begin with everything unseen."""
         super().__init__(context.store, context.clock)
         self.context = context
+        self._timers: dict[str, datetime] = {}
+
+    def has_taken(self, key: str, usual: timedelta, delay: timedelta = timedelta()) -> bool:
+        """Return whether something that takes a while is done, and otherwise look again when it is.
+
+        Its time is drawn once, around ``usual``, when it is first heard of. It begins again if that is lost.
+        """
+        now = self.clock.now()
+        if key not in self._timers:
+            self._timers[key] = now + self.context.vary(usual) + delay
+        if self._timers[key] > now:
+            self.wake_at(self._timers[key])
+            return False
+        del self._timers[key]
+        return True
 
     def wake_at_next(self, now: datetime, moments: Iterable[datetime | None]) -> None:
         """Look again at the first of these moments that is still to come."""
         for moment in moments:
             if moment is not None and moment > now:
                 self.wake_at(moment)
-
-
-class Timers:
-    """When something that takes a while is done; begun anew if it is lost."""
-
-    def __init__(self) -> None:
-        """Begin with nothing running."""
-        self._due: dict[str, datetime] = {}
-
-    def due(self, key: str, now: datetime, span: Callable[[], timedelta]) -> datetime:
-        """Return when it is done; ``span`` is asked once, when it is first heard of."""
-        if key not in self._due:
-            self._due[key] = now + span()
-        return self._due[key]
-
-    def forget(self, key: str) -> None:
-        """Drop one that is done."""
-        self._due.pop(key, None)
 
 
 def next_tick(now: datetime, period: timedelta, origin: datetime) -> datetime:

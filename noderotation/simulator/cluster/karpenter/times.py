@@ -12,20 +12,15 @@ from noderotation.simulator.cluster.objects import Obj, metadata_of
 NEVER: Final = "Never"
 
 
-def moment_of(text: str) -> datetime:
-    """Return the moment of an RFC 3339 text; raise ValueError for other text."""
-    return datetime.fromisoformat(text)
-
-
 def created_at(obj: Obj) -> datetime:
     """Return when an object was created."""
-    return moment_of(metadata_of(obj)["creationTimestamp"])
+    return datetime.fromisoformat(metadata_of(obj)["creationTimestamp"])
 
 
 def deleted_at(obj: Obj) -> datetime | None:
     """Return the deletionTimestamp, None for an object that stays."""
     text: str | None = metadata_of(obj).get("deletionTimestamp")
-    return None if text is None else moment_of(text)
+    return None if text is None else datetime.fromisoformat(text)
 
 
 def span_of(text: str | None) -> timedelta | None:

@@ -10,8 +10,8 @@ from decimal import Decimal
 from functools import cached_property
 from typing import Final
 
+from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import condition_of, is_true
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -190,10 +190,6 @@ class View:
     def machine_of(self, claim: Obj) -> Machine | None:
         """Return the machine of a NodeClaim."""
         return self._by_id.get(provider_id_of_claim(claim))
-
-    def find(self, provider_id: str) -> Machine | None:
-        """Return the machine with this provider ID."""
-        return self._by_id.get(provider_id)
 
     def node_of(self, claim: Obj) -> Obj | None:
         """Return the Node of a NodeClaim."""

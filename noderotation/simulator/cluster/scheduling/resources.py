@@ -136,11 +136,6 @@ def total_of(many: Iterable[Amounts]) -> dict[str, Decimal]:
     return total
 
 
-def fits(needed: Amounts, free: Amounts) -> bool:
-    """Tell whether all that is needed is free."""
-    return not lacking(needed, free)
-
-
 def lacking(needed: Amounts, free: Amounts) -> list[str]:
     """Return the names of what isn't free, by name; what isn't asked for is never lacking."""
     return sorted(

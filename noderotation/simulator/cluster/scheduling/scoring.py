@@ -14,6 +14,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
+from noderotation.simulator.cluster.controllers.podfacts import is_owned_by
 from noderotation.simulator.cluster.objects import (
     Obj,
     controller_ref,
@@ -125,12 +126,7 @@ def _spreads(pod: Obj) -> list[tuple[str, int, Callable[[Obj], bool]]]:
     owner = controller_ref(pod)
     if owner is None:
         return []
-    uid: str = owner["uid"]
-
-    def is_sibling(other: Obj) -> bool:
-        theirs = controller_ref(other)
-        return theirs is not None and bool(theirs["uid"] == uid)
-
+    is_sibling = partial(is_owned_by, uid=owner["uid"])
     return [(key, skew, is_sibling) for key, skew in _BY_DEFAULT]
 
 

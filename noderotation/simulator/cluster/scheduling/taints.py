@@ -18,15 +18,7 @@ HARD: Final = ("NoSchedule", "NoExecute")
 
 def tolerates(pod: Obj, taints: Iterable[Obj], effects: Collection[str] = HARD) -> bool:
     """Tell whether a Pod puts up with all taints of these effects."""
-    return untolerated(pod, taints, effects) is None
-
-
-def untolerated(pod: Obj, taints: Iterable[Obj], effects: Collection[str] = HARD) -> Obj | None:
-    """Return the first taint of these effects that a Pod doesn't put up with."""
-    for taint in taints:
-        if taint.get("effect") in effects and not tolerations_for(pod, taint):
-            return taint
-    return None
+    return all(tolerations_for(pod, taint) for taint in taints if taint.get("effect") in effects)
 
 
 def tolerations_for(pod: Obj, taint: Obj) -> list[Obj]:

@@ -19,27 +19,21 @@ TOO_SKEWED: Final = "node(s) didn't match pod topology spread constraints"
 NO_DOMAIN: Final = f"{TOO_SKEWED} (missing required label)"
 
 
+def spread_constraints(pod: Obj) -> list[Obj]:
+    """Return the spread constraints that must hold."""
+    constraints: list[Obj] = (pod.get("spec") or {}).get("topologySpreadConstraints") or []
+    return [one for one in constraints if one.get("whenUnsatisfiable") != "ScheduleAnyway"]
+
+
 class Spread:
     """How the Pods that are there are spread, as one more Pod sees it."""
 
     def __init__(self, pod: Obj, snapshot: Snapshot) -> None:
         """Count, once for all places."""
-        constraints: list[Obj] = [
-            one
-            for one in (pod.get("spec") or {}).get("topologySpreadConstraints") or []
-            if one.get("whenUnsatisfiable", "DoNotSchedule") == "DoNotSchedule"
-        ]
-        keys = [one["topologyKey"] for one in constraints]
+        constraints = spread_constraints(pod)
+        keys = {one["topologyKey"] for one in constraints}
         # A Node without one of the labels isn't in any domain of any constraint.
-        places = (
-            [
-                place
-                for place in snapshot.places.values()
-                if all(key in place.labels for key in keys)
-            ]
-            if constraints
-            else []
-        )
+        places = [place for place in snapshot.places.values() if keys <= place.labels.keys()]
         terms = node_terms(pod)
         self._constraints = [_Constraint(one, pod, terms, places, snapshot) for one in constraints]
 

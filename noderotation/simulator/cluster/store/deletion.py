@@ -27,13 +27,9 @@ from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.namespaces import terminating
 
 FOREGROUND: Final = "Foreground"
-ORPHAN: Final = "Orphan"
 BACKGROUND: Final = "Background"
 FOREGROUND_FINALIZER: Final = "foregroundDeletion"
 """What it owns is deleted before it goes."""
-ORPHAN_FINALIZER: Final = "orphan"
-"""What it owns is made free before it goes."""
-_FINALIZERS: Final = {FOREGROUND: FOREGROUND_FINALIZER, ORPHAN: ORPHAN_FINALIZER}
 
 
 def check_preconditions(resource: Resource, stored: Obj, uid: str, resource_version: str) -> None:
@@ -105,9 +101,9 @@ def _held(resource: Resource, stored: Obj, propagation: str) -> Obj:
     before: list[str] = metadata_of(stored).get("finalizers") or []
     if not propagation or resource == kinds.EVENTS:
         return stored
-    wanted = _FINALIZERS.get(propagation)
-    after = [one for one in before if one not in _FINALIZERS.values()]
-    after += [wanted] if wanted else []
+    after = [one for one in before if one != FOREGROUND_FINALIZER]
+    if propagation == FOREGROUND:
+        after.append(FOREGROUND_FINALIZER)
     if set(after) == set(before):
         return stored
     return stored | {"metadata": metadata_of(stored) | {"finalizers": after}}

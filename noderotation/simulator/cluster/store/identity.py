@@ -11,7 +11,7 @@ from noderotation.simulator.cluster.objects import Obj
 
 _UIDS: Final = UUID("6e6f6465-726f-7461-7469-6f6e2e696f2f")
 # The letters of apimachinery's rand.String: no vowels, so that no words come out.
-_LETTERS: Final = "bcdfghjklmnpqrstvwxz2456789"
+LETTERS: Final = "bcdfghjklmnpqrstvwxz2456789"
 _SUFFIX: Final = 5
 _LONGEST_BASE: Final = 63 - _SUFFIX
 
@@ -26,8 +26,8 @@ def generated(prefix: str, number: int) -> str:
     rest = uuid5(_UIDS, f"name {number}").int
     letters = []
     for _ in range(_SUFFIX):
-        rest, digit = divmod(rest, len(_LETTERS))
-        letters.append(_LETTERS[digit])
+        rest, digit = divmod(rest, len(LETTERS))
+        letters.append(LETTERS[digit])
     return prefix[:_LONGEST_BASE] + "".join(letters)
 
 

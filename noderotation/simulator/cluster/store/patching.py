@@ -1,8 +1,8 @@
 """Patches: what the patched object looks like.
 
-Owns JSON Patch (RFC 6902) as the API server applies it, and merge patch (RFC 7386). Leaves lists
-with keys to :mod:`noderotation.simulator.cluster.store.strategic`. Seen in: apiserver v0.36.3
-pkg/endpoints/handlers/patch.go, gopkg.in/evanphx/json-patch.v4.
+Owns JSON Patch (RFC 6902) as the API server applies it, merge patch (RFC 7386), and as much of the
+strategic merge patch as kubectl sends here. Seen in: apiserver v0.36.3 pkg/endpoints/handlers/patch.go,
+gopkg.in/evanphx/json-patch.v4, apimachinery v0.36.3 pkg/util/strategicpatch.
 """
 
 from http import HTTPStatus
@@ -20,12 +20,13 @@ from noderotation.simulator.cluster.store.apierrors import (
 )
 from noderotation.simulator.cluster.store.identity import copied
 from noderotation.simulator.cluster.store.kinds import is_custom
-from noderotation.simulator.cluster.store.strategic import strategically_merged
 
 JSON_PATCH: Final = "application/json-patch+json"
 MERGE_PATCH: Final = "application/merge-patch+json"
 STRATEGIC_PATCH: Final = "application/strategic-merge-patch+json"
 APPLY_PATCH: Final = "application/apply-patch+yaml"
+_MERGE_KEYS: Final = {"containers": "name", "conditions": "type"}
+"""The lists that a strategic patch merges item by item, and the key of their items."""
 
 
 def patched(resource: Resource, stored: Obj, patch: Obj | list[Obj], content_type: str) -> Obj:
@@ -49,7 +50,7 @@ def patched(resource: Resource, stored: Obj, patch: Obj | list[Obj], content_typ
                 "the body of the request was in an unknown format - accepted media types include: "
                 f"{JSON_PATCH}, {MERGE_PATCH}, {APPLY_PATCH}",
             )
-        return copied(strategically_merged(stored, patch))
+        return copied(_strategically_merged(stored, patch))
     return copied(_merged(stored, patch))
 
 
@@ -80,6 +81,26 @@ def _merged(target: Obj, patch: Obj) -> Obj:
         elif isinstance(value, dict):
             before = result.get(key)
             result[key] = _merged(before if isinstance(before, dict) else {}, value)
+        else:
+            result[key] = value
+    return result
+
+
+def _strategically_merged(target: Obj, patch: Obj) -> Obj:
+    result = dict(target)
+    for key, value in patch.items():
+        if key.startswith("$"):
+            # An order of items, or keys to retain: nothing here depends on them.
+            continue
+        if value is None:
+            result.pop(key, None)
+        elif isinstance(value, dict):
+            result[key] = _strategically_merged(result.get(key) or {}, value)
+        elif by := _MERGE_KEYS.get(key):
+            items = {item[by]: item for item in result.get(key) or ()}
+            for item in value:
+                items[item[by]] = _strategically_merged(items.get(item[by], {}), item)
+            result[key] = list(items.values())
         else:
             result[key] = value
     return result

@@ -5,12 +5,12 @@ pkg/fields/selector.go, kubernetes v1.36.3 pkg/apis/core/v1/conversion.go (which
 """
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource
-from noderotation.simulator.cluster.objects import Obj, labels_of, metadata_of
+from noderotation.simulator.cluster.objects import Obj, labels_of
 from noderotation.simulator.cluster.selectors import EVERYTHING, Requirement, Selector
 from noderotation.simulator.cluster.store import kinds
 from noderotation.simulator.cluster.store.apierrors import bad_request
@@ -22,47 +22,15 @@ _PUNCTUATION: Final = frozenset({"==", "!=", "=", "!", "(", ")", ","})
 _SET_OPERATORS: Final = {"in": "In", "notin": "NotIn"}
 _COMMON: Final = frozenset({"metadata.name", "metadata.namespace"})
 _FIELDS: Final = {
-    kinds.PODS: frozenset(
-        {
-            "spec.nodeName",
-            "spec.restartPolicy",
-            "spec.schedulerName",
-            "spec.serviceAccountName",
-            "spec.hostNetwork",
-            "status.phase",
-            "status.podIP",
-            "status.nominatedNodeName",
-        }
-    ),
+    kinds.PODS: frozenset({"spec.nodeName", "status.phase"}),
     kinds.NODES: frozenset({"spec.unschedulable"}),
     kinds.NAMESPACES: frozenset({"status.phase"}),
-    kinds.SECRETS: frozenset({"type"}),
     kinds.EVENTS: frozenset(
-        {
-            "involvedObject.kind",
-            "involvedObject.namespace",
-            "involvedObject.name",
-            "involvedObject.uid",
-            "involvedObject.apiVersion",
-            "reason",
-            "reportingComponent",
-            "source",
-            "type",
-        }
+        {"involvedObject.kind", "involvedObject.name", "reason", "reportingComponent"}
     ),
-    NEW_EVENTS: frozenset(
-        {
-            "regarding.kind",
-            "regarding.namespace",
-            "regarding.name",
-            "regarding.uid",
-            "regarding.apiVersion",
-            "reason",
-            "reportingController",
-            "type",
-        }
-    ),
+    NEW_EVENTS: frozenset({"regarding.name", "regarding.uid", "reason"}),
 }
+"""The fields that our clients select by. The real server knows more."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,28 +157,9 @@ def _field_requirement(term: str) -> Requirement:
 
 def _field(obj: Obj, path: str) -> str:
     """Return a field as text; what isn't there is empty, or false."""
-    special = _SPECIAL.get(path)
-    if special is not None:
-        return special(obj)
     found: object = obj
     for step in path.split("."):
         found = found.get(step) if isinstance(found, dict) else None
-    return "" if found is None else str(found)
-
-
-def _flag(*path: str) -> Callable[[Obj], str]:
-    def read(obj: Obj) -> str:
-        found: object = obj
-        for step in path:
-            found = found.get(step) if isinstance(found, dict) else None
+    if path == "spec.unschedulable":
         return "true" if found else "false"
-
-    return read
-
-
-_SPECIAL: Final[dict[str, Callable[[Obj], str]]] = {
-    "spec.unschedulable": _flag("spec", "unschedulable"),
-    "spec.hostNetwork": _flag("spec", "hostNetwork"),
-    "metadata.namespace": lambda obj: metadata_of(obj).get("namespace") or "",
-    "source": lambda obj: (obj.get("source") or {}).get("component") or "",
-}
+    return "" if found is None else str(found)

@@ -171,7 +171,7 @@ class ObjectStore:
 
         Raises 404 NotFound, or 409 Conflict when it isn't of this UID or version. Finalizers keep
         it; a Pod that was bound and isn't finished is kept for its grace period. ``propagation`` is
-        Foreground, Orphan or Background: what becomes of what it owns.
+        Foreground or Background: what becomes of what it owns.
         """
         with self._storage.lock:
             stored = self.get(resource, namespace, name)

@@ -10,9 +10,9 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final
 
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.cron import cron_from
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import is_true
 from noderotation.simulator.cluster.karpenter.nodepool.template import disruption_of
 from noderotation.simulator.cluster.karpenter.times import span_of
 from noderotation.simulator.cluster.karpenter.view import Machine

@@ -11,11 +11,11 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import is_true
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.disruption.candidates import Candidate
-from noderotation.simulator.cluster.karpenter.provider import drop_taint
+from noderotation.simulator.cluster.karpenter.provider import add_taint, drop_taint
 from noderotation.simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan
 from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
@@ -67,7 +67,9 @@ class Commands(Reconciler):
         running = _Running(command, now)
         for candidate in command.candidates:
             if candidate.machine.node is not None:
-                self.store.modify(NODES, "", name_of(candidate.machine.node), _add_taint)
+                self.modify(
+                    NODES, candidate.machine.node, lambda node: add_taint(node, names.DISRUPTED)
+                )
             self.context.set_conditions(
                 candidate.claim,
                 lambda conditions: conditions.set_true(
@@ -106,7 +108,7 @@ class Commands(Reconciler):
         for candidate in running.command.candidates:
             claim = self.store.find(NODECLAIMS, "", name_of(candidate.claim))
             if claim is not None and uid_of(claim) == uid_of(candidate.claim):
-                self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
+                self.delete(NODECLAIMS, claim)
                 self.store.create(EVENTS, _terminating(claim, running.command, self.clock.now()))
 
     def _undo(self, running: _Running) -> None:
@@ -136,9 +138,3 @@ def _terminating(claim: Obj, command: Command, now: datetime) -> Obj:
         "firstTimestamp": stamp(now),
         "lastTimestamp": stamp(now),
     }
-
-
-def _add_taint(node: Obj) -> None:
-    if not names.has_taint(node, names.DISRUPTED):
-        taints: list[Obj] = node["spec"].get("taints") or []
-        node["spec"]["taints"] = [*taints, dict(names.DISRUPTED)]

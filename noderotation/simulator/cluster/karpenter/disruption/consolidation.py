@@ -18,7 +18,7 @@ from noderotation.simulator.cluster.karpenter.pods import is_provisionable
 from noderotation.simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan
 from noderotation.simulator.cluster.karpenter.provisioning.offers import Offer, worst_launch_price
 from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans, Prospect
-from noderotation.simulator.cluster.objects import Obj, uid_of
+from noderotation.simulator.cluster.objects import uid_of
 
 MOST_AT_ONCE: Final = 100
 
@@ -122,13 +122,9 @@ def is_sound(prospect: Prospect, plans: Plans) -> bool:
         uid_of(pod) not in moving
         for provider_id, pods in prospect.plan.placed.items()
         if provider_id in coming
-        for pod in _settled(pods)
+        for pod in pods
+        if not is_provisionable(pod)
     )
-
-
-def _settled(pods: Iterable[Obj]) -> list[Obj]:
-    """Return the Pods that aren't waiting for a place anyway."""
-    return [pod for pod in pods if not is_provisionable(pod)]
 
 
 def _cheaper_than(offers: Sequence[Offer], price: float) -> list[Offer]:

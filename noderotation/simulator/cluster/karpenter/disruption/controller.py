@@ -11,8 +11,9 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import changed_at, condition_of, is_true
+from noderotation.simulator.cluster.karpenter.conditions import changed_at
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.disruption.budgets import allowances, next_change
 from noderotation.simulator.cluster.karpenter.disruption.candidates import Candidate, candidates
@@ -72,7 +73,7 @@ class Disruption(Reconciler):
     def reconcile(self, now: datetime) -> None:
         self._budgets_change = None
         if self._considered is not None:
-            self._look_again(now)
+            self._look_again(*self._considered, now)
             return
         if not self._has_work():
             self._tick = None
@@ -137,11 +138,8 @@ class Disruption(Reconciler):
         self._considered = (command, now + SECOND_LOOK)
         self.wake_at(now + SECOND_LOOK)
 
-    def _look_again(self, now: datetime) -> None:
+    def _look_again(self, command: Command, due: datetime, now: datetime) -> None:
         """Start a command that was considered a while ago, if it is still right."""
-        if self._considered is None:
-            return
-        command, due = self._considered
         if now < due:
             self.wake_at(due)
             return

@@ -10,7 +10,6 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
-from noderotation.simulator.cluster.controllers.eviction import evict
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
@@ -38,10 +37,10 @@ class Evictions(Reconciler):
 
     watches: ClassVar[frozenset[Resource]] = frozenset()
 
-    def __init__(self, context: Context, call: EvictionCall | None = None) -> None:
-        """Begin empty. Without a ``call`` no admission webhook is asked."""
+    def __init__(self, context: Context, call: EvictionCall) -> None:
+        """Begin empty, and evict through ``call``."""
         super().__init__(context)
-        self._call = call or self._evict
+        self._call = call
         self._requests: dict[str, _Request] = {}
 
     def add(self, pods: Iterable[Obj], now: datetime) -> None:
@@ -69,6 +68,3 @@ class Evictions(Reconciler):
             # Gone, or another one of its name: nothing is left to ask for.
             return error.is_not_found or error.is_conflict
         return True
-
-    def _evict(self, namespace: str, name: str, uid: str) -> None:
-        evict(self.store, self.clock, namespace, name, uid=uid)

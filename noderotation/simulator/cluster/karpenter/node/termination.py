@@ -12,19 +12,14 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import (
-    Conditions,
-    changed_at,
-    condition_of,
-    is_true,
-)
+from noderotation.simulator.cluster.karpenter.conditions import Conditions, changed_at
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.node.drain import DrainStep, drain_step
 from noderotation.simulator.cluster.karpenter.node.evictions import Evictions
-from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, Timers
-from noderotation.simulator.cluster.karpenter.times import moment_of
+from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.view import ready_condition
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -32,8 +27,6 @@ from noderotation.simulator.cluster.objects import (
     is_terminating,
     labels_of,
     metadata_of,
-    name_of,
-    namespace_of,
     uid_of,
 )
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
@@ -51,7 +44,6 @@ class NodeTermination(Reconciler):
         """Evict through ``evictions``."""
         super().__init__(context)
         self._evictions = evictions
-        self._timers = Timers()
 
     @override
     def reconcile(self, now: datetime) -> None:
@@ -62,29 +54,28 @@ class NodeTermination(Reconciler):
     def _end(self, node: Obj, now: datetime) -> None:
         claim = self.context.view().claim_of(node)
         if claim is not None and not is_terminating(claim):
-            self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
+            self.delete(NODECLAIMS, claim)
         if ready_condition(node) != "True":
-            self.store.modify(NODES, "", name_of(node), drop_finalizer)
+            self.modify(NODES, node, drop_finalizer)
             return
-        self.store.modify(NODES, "", name_of(node), _mark_disrupted)
+        self.modify(NODES, node, _mark_disrupted)
         step = drain_step(self.context.view().pods_on(node), now, _deadline(claim))
         self._decide_and_apply(step, now)
         if claim is None:
             if not step.waiting:
-                self.store.modify(NODES, "", name_of(node), drop_finalizer)
+                self.modify(NODES, node, drop_finalizer)
             return
         if step.waiting or self._is_young(claim, now):
             self.context.set_conditions(claim, _draining)
             return
         self.context.set_conditions(claim, _drained)
-        self._stop_instance(node, now)
+        if self.has_taken(uid_of(node), self.context.pace.instance_stop):
+            self.modify(NODES, node, drop_finalizer)
 
     def _decide_and_apply(self, step: DrainStep, now: datetime) -> None:
         for pod, seconds in step.delete:
             try:
-                self.store.delete(
-                    PODS, namespace_of(pod), name_of(pod), uid=uid_of(pod), grace_seconds=seconds
-                )
+                self.delete(PODS, pod, grace_seconds=seconds)
             except ApiError as error:
                 if not error.is_not_found and not error.is_conflict:
                     raise
@@ -97,15 +88,6 @@ class NodeTermination(Reconciler):
         since = changed_at(claim, names.DRAINED) or now
         self.wake_at_next(now, [since + MIN_DRAIN])
         return now < since + MIN_DRAIN
-
-    def _stop_instance(self, node: Obj, now: datetime) -> None:
-        key = uid_of(node)
-        due = self._timers.due(key, now, lambda: self.context.vary(self.context.pace.instance_stop))
-        if due > now:
-            self.wake_at(due)
-            return
-        self._timers.forget(key)
-        self.store.modify(NODES, "", name_of(node), drop_finalizer)
 
 
 def has_finalizer(obj: Obj) -> bool:
@@ -121,7 +103,7 @@ def drop_finalizer(obj: Obj) -> None:
 
 def _deadline(claim: Obj | None) -> datetime | None:
     text = annotations_of(claim or {}).get(names.TERMINATION_TIME)
-    return None if text is None else moment_of(text)
+    return None if text is None else datetime.fromisoformat(text)
 
 
 def _mark_disrupted(node: Obj) -> None:

@@ -8,8 +8,9 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import Conditions, changed_at, is_true
+from noderotation.simulator.cluster.karpenter.conditions import Conditions, changed_at
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodepool.template import (
     disruption_of,
@@ -21,14 +22,13 @@ from noderotation.simulator.cluster.karpenter.pods import is_of_daemon_set
 from noderotation.simulator.cluster.karpenter.provider import current_image
 from noderotation.simulator.cluster.karpenter.provisioning.offers import requirements_from
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
-from noderotation.simulator.cluster.karpenter.times import moment_of, span_of
+from noderotation.simulator.cluster.karpenter.times import span_of
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
     is_terminating,
     labels_of,
-    name_of,
     uid_of,
 )
 from noderotation.simulator.cluster.scheduling.nodeaffinity import requirement_holds
@@ -112,13 +112,13 @@ class PodEvents(Reconciler):
         if claim is None:
             return
         last: str | None = claim["status"].get("lastPodEventTime")
-        if last is not None and now - moment_of(last) < POD_EVENTS_APART:
+        if last is not None and now - datetime.fromisoformat(last) < POD_EVENTS_APART:
             return
 
         def note(obj: Obj) -> None:
             obj["status"]["lastPodEventTime"] = stamp(now)
 
-        self.store.modify(NODECLAIMS, "", name_of(claim), note, "status")
+        self.modify(NODECLAIMS, claim, note, "status")
 
 
 def settles_at(pool: Obj, claim: Obj) -> datetime | None:
@@ -128,7 +128,7 @@ def settles_at(pool: Obj, claim: Obj) -> datetime | None:
     if after is None or initialized is None or not is_true(claim, names.INITIALIZED):
         return None
     last: str | None = (claim.get("status") or {}).get("lastPodEventTime")
-    return (initialized if last is None else moment_of(last)) + after
+    return (initialized if last is None else datetime.fromisoformat(last)) + after
 
 
 def is_settling(pool: Obj, claim: Obj, now: datetime) -> bool:

@@ -9,13 +9,13 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import is_true
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodepool.template import is_managed_claim, spec_of
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, next_tick
 from noderotation.simulator.cluster.karpenter.times import created_at, span_of
-from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES
 
 SEARCH_PERIOD: Final = timedelta(minutes=2)
@@ -37,7 +37,7 @@ class Expiration(Reconciler):
             if now < created_at(claim) + lifetime:
                 self.wake_at(created_at(claim) + lifetime)
             else:
-                self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
+                self.delete(NODECLAIMS, claim)
 
 
 class LostInstances(Reconciler):
@@ -64,7 +64,7 @@ class LostInstances(Reconciler):
             return
         self._noticed = None
         for claim in lost:
-            self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
+            self.delete(NODECLAIMS, claim)
 
     def _is_lost(self, claim: Obj) -> bool:
         return (

@@ -9,19 +9,26 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import Conditions, changed_at, is_true
+from noderotation.simulator.cluster.karpenter.conditions import Conditions, changed_at
 from noderotation.simulator.cluster.karpenter.context import Context
+from noderotation.simulator.cluster.karpenter.node.termination import has_finalizer
 from noderotation.simulator.cluster.karpenter.nodepool.registrationhealth import RegistrationHealth
-from noderotation.simulator.cluster.karpenter.nodepool.template import is_managed_claim, spec_of
+from noderotation.simulator.cluster.karpenter.nodepool.template import (
+    is_managed_claim,
+    reference_to,
+    spec_of,
+)
 from noderotation.simulator.cluster.karpenter.provider import (
     Provider,
+    add_taint,
     current_image,
     drop_taint,
     launched_amounts,
     launched_labels,
 )
-from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, Timers
+from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.view import is_ephemeral
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -47,7 +54,6 @@ class Lifecycle(Reconciler):
         super().__init__(context)
         self._provider = provider
         self._registrations = RegistrationHealth(context)
-        self._timers = Timers()
 
     @override
     def reconcile(self, now: datetime) -> None:
@@ -56,26 +62,22 @@ class Lifecycle(Reconciler):
                 self._advance(claim, now)
 
     def _advance(self, claim: Obj, now: datetime) -> None:
-        if names.FINALIZER not in (claim["metadata"].get("finalizers") or ()):
-            self.store.modify(NODECLAIMS, "", name_of(claim), _add_finalizer)
+        if not has_finalizer(claim):
+            self.modify(NODECLAIMS, claim, _add_finalizer)
         elif not is_true(claim, names.LAUNCHED):
-            self._launch(claim, now)
+            self._launch(claim)
         elif not is_true(claim, names.REGISTERED):
             self._register(claim, now)
         elif not is_true(claim, names.INITIALIZED):
             self._initialize(claim)
 
-    def _launch(self, claim: Obj, now: datetime) -> None:
-        key = uid_of(claim)
-        due = self._timers.due(key, now, lambda: self.context.vary(self.context.pace.launch))
-        if due > now:
-            self.wake_at(due)
+    def _launch(self, claim: Obj) -> None:
+        if not self.has_taken(uid_of(claim), self.context.pace.launch):
             return
-        self._timers.forget(key)
         launched = self._provider.launch(claim)
         if launched is None:
             # Insufficient capacity, or no node class: the next plan may find another way.
-            self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
+            self.delete(NODECLAIMS, claim)
             return
         offer, instance = launched
         image = current_image(self.store, claim)
@@ -96,7 +98,7 @@ class Lifecycle(Reconciler):
                 **({"imageID": image} if image else {}),
             }
 
-        self.store.modify(NODECLAIMS, "", name_of(claim), describe)
+        self.modify(NODECLAIMS, claim, describe)
         self.context.set_conditions(claim, record)
 
     def _register(self, claim: Obj, now: datetime) -> None:
@@ -104,7 +106,7 @@ class Lifecycle(Reconciler):
         if node is None:
             self._give_up_in_time(claim, now)
             return
-        self.store.modify(NODES, "", name_of(node), lambda obj: _sync(claim, obj))
+        self.modify(NODES, node, lambda obj: _sync(claim, obj))
 
         def record(conditions: Conditions) -> None:
             conditions.set_true(names.REGISTERED)
@@ -119,7 +121,7 @@ class Lifecycle(Reconciler):
             self.wake_at(since + REGISTRATION_TIMEOUT)
             return
         self._registrations.record(claim, succeeded=False)
-        self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
+        self.delete(NODECLAIMS, claim)
 
     def _initialize(self, claim: Obj) -> None:
         node = self.context.view().node_of(claim)
@@ -129,7 +131,7 @@ class Lifecycle(Reconciler):
                 claim, lambda conditions: conditions.set_unknown(names.INITIALIZED, *why)
             )
         elif node is not None:
-            self.store.modify(NODES, "", name_of(node), _mark_initialized)
+            self.modify(NODES, node, _mark_initialized)
             self.context.set_conditions(
                 claim, lambda conditions: conditions.set_true(names.INITIALIZED)
             )
@@ -164,26 +166,15 @@ def _sync(claim: Obj, node: Obj) -> None:
     _add_finalizer(node)
     owners: list[Obj] = meta.setdefault("ownerReferences", [])
     if not any(owner.get("uid") == uid_of(claim) for owner in owners):
-        owners.append(_owner(claim))
-    if labels_of(node).get(names.NO_TAINT_SYNC) != "true":
-        taints: list[Obj] = node["spec"].setdefault("taints", [])
-        spec = spec_of(claim)
-        for taint in (*(spec.get("taints") or ()), *(spec.get("startupTaints") or ())):
-            if not any(names.same_taint(taint, one) for one in taints):
-                taints.append(dict(taint))
+        owners.append(reference_to(claim))
+    for taint in (
+        *(spec_of(claim).get("taints") or ()),
+        *(spec_of(claim).get("startupTaints") or ()),
+    ):
+        add_taint(node, taint)
     meta["annotations"] = {**annotations_of(node), **annotations_of(claim)}
     meta["labels"] = {**labels_of(node), **labels_of(claim), names.REGISTERED_LABEL: "true"}
     drop_taint(node, names.UNREGISTERED)
-
-
-def _owner(claim: Obj) -> Obj:
-    return {
-        "apiVersion": "karpenter.sh/v1",
-        "blockOwnerDeletion": True,
-        "kind": "NodeClaim",
-        "name": name_of(claim),
-        "uid": uid_of(claim),
-    }
 
 
 def _add_finalizer(obj: Obj) -> None:

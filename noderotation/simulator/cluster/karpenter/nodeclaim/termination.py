@@ -7,22 +7,16 @@ from datetime import datetime
 from typing import ClassVar, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import is_true
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.node.termination import drop_finalizer, has_finalizer
 from noderotation.simulator.cluster.karpenter.nodepool.template import spec_of
 from noderotation.simulator.cluster.karpenter.provider import Provider
-from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, Timers
+from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.times import deleted_at, span_of
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
-from noderotation.simulator.cluster.objects import (
-    Obj,
-    annotations_of,
-    is_terminating,
-    name_of,
-    uid_of,
-)
+from noderotation.simulator.cluster.objects import Obj, annotations_of, is_terminating, uid_of
 from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES
 
@@ -36,29 +30,29 @@ class ClaimTermination(Reconciler):
         """End instances through ``provider``."""
         super().__init__(context)
         self._provider = provider
-        self._timers = Timers()
 
     @override
     def reconcile(self, now: datetime) -> None:
         for claim in self.context.view().claims:
             if is_terminating(claim) and has_finalizer(claim):
-                self._end(claim, now)
+                self._end(claim)
 
-    def _end(self, claim: Obj, now: datetime) -> None:
+    def _end(self, claim: Obj) -> None:
         self._set_deadline(claim)
         node = self.context.view().node_of(claim)
         if is_true(claim, names.REGISTERED) and node is not None:
             if not is_terminating(node):
-                self.store.delete(NODES, "", name_of(node), uid=uid_of(node))
+                self.delete(NODES, node)
             return
         if provider_id_of_claim(claim):
             self.context.set_conditions(
                 claim, lambda conditions: conditions.set_true(names.INSTANCE_TERMINATING)
             )
-            if not is_true(claim, names.REGISTERED) and self._is_stopping(claim, now):
+            stop = self.context.pace.instance_stop
+            if not is_true(claim, names.REGISTERED) and not self.has_taken(uid_of(claim), stop):
                 return
             self._provider.terminate(claim)
-        self.store.modify(NODECLAIMS, "", name_of(claim), drop_finalizer)
+        self.modify(NODECLAIMS, claim, drop_finalizer)
 
     def _set_deadline(self, claim: Obj) -> None:
         grace = span_of(spec_of(claim).get("terminationGracePeriod"))
@@ -68,18 +62,6 @@ class ClaimTermination(Reconciler):
         deadline = stamp(deleted + grace)
 
         def annotate(obj: Obj) -> None:
-            obj["metadata"]["annotations"] = {
-                **annotations_of(obj),
-                names.TERMINATION_TIME: deadline,
-            }
+            obj["metadata"].setdefault("annotations", {})[names.TERMINATION_TIME] = deadline
 
-        self.store.modify(NODECLAIMS, "", name_of(claim), annotate)
-
-    def _is_stopping(self, claim: Obj, now: datetime) -> bool:
-        key = uid_of(claim)
-        due = self._timers.due(key, now, lambda: self.context.vary(self.context.pace.instance_stop))
-        if due > now:
-            self.wake_at(due)
-            return True
-        self._timers.forget(key)
-        return False
+        self.modify(NODECLAIMS, claim, annotate)

@@ -12,8 +12,8 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import is_true
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodepool.template import is_static, spec_of
 from noderotation.simulator.cluster.karpenter.pods import (
@@ -26,7 +26,7 @@ from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.times import created_at, span_of
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
-from noderotation.simulator.cluster.objects import Obj, is_terminating, labels_of, name_of, uid_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, labels_of, name_of
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS
 
 FULL_AGAIN: Final = timedelta(seconds=30)
@@ -61,7 +61,7 @@ class StaticPools(Reconciler):
         wanted = int(spec_of(pool)["replicas"])
         if len(running) > wanted:
             for claim in self._dispensable(running, now)[: len(running) - wanted]:
-                self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
+                self.delete(NODECLAIMS, claim)
         elif len(running) + len(pending) < wanted and is_true(pool, names.READY):
             limit: str | None = (spec_of(pool).get("limits") or {}).get("nodes")
             room = wanted if limit is None else int(limit) - len(claims)

@@ -9,11 +9,12 @@ from datetime import datetime, timedelta
 from typing import ClassVar, Final, override
 
 from noderotation.simulator.cluster.apiclient import Resource
+from noderotation.simulator.cluster.controllers.conditions import condition_of
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import OF_POOLS, Conditions, condition_of
+from noderotation.simulator.cluster.karpenter.conditions import OF_POOLS, Conditions
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodepool.registrationhealth import HEALTHY
-from noderotation.simulator.cluster.karpenter.nodepool.template import fill_in, hash_of, template_of
+from noderotation.simulator.cluster.karpenter.nodepool.template import hash_of, template_of
 from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.quantities import resource_list
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, next_tick
@@ -25,6 +26,7 @@ from noderotation.simulator.cluster.objects import (
     name_of,
 )
 from noderotation.simulator.cluster.scheduling.resources import ZERO
+from noderotation.simulator.cluster.store.defaults import complete
 from noderotation.simulator.cluster.store.kinds import KWOKNODECLASSES, NODECLAIMS, NODEPOOLS, NODES
 
 COUNT_PERIOD: Final = timedelta(seconds=5)
@@ -44,10 +46,8 @@ class PoolStatus(Reconciler):
     @override
     def reconcile(self, now: datetime) -> None:
         for pool in self._plans.pools():
-            self.store.modify(NODEPOOLS, "", name_of(pool), _complete)
-            self.store.modify(
-                NODEPOOLS, "", name_of(pool), lambda obj: self._judge(obj, now), "status"
-            )
+            self.modify(NODEPOOLS, pool, _complete)
+            self.modify(NODEPOOLS, pool, lambda obj: self._judge(obj, now), "status")
 
     def _judge(self, pool: Obj, now: datetime) -> None:
         conditions = Conditions(pool, OF_POOLS, now)
@@ -98,7 +98,7 @@ class PoolCounts(Reconciler):
         self._tick = self._tick or next_tick(now, COUNT_PERIOD, self._origin)
         is_time = now >= self._tick
         for pool in stale if is_time else fresh:
-            self.store.modify(NODEPOOLS, "", name_of(pool), self._count, "status")
+            self.modify(NODEPOOLS, pool, self._count, "status")
         if is_time:
             self._tick = None
         elif len(fresh) < len(stale):
@@ -119,7 +119,9 @@ class PoolCounts(Reconciler):
 
 
 def _complete(pool: Obj) -> None:
-    fill_in(pool)
+    # Durations stay as they were written: Karpenter's patches carry only what it changes itself. Seen
+    # on the real control plane (v1.14.1), where a pool's `1h` is `1h` to its end.
+    complete(NODEPOOLS, pool)
     pool["metadata"]["annotations"] = {
         **annotations_of(pool),
         names.HASH: hash_of(pool),

@@ -73,21 +73,6 @@ def by_weight(pools: Iterable[Obj]) -> list[Obj]:
     )
 
 
-def fill_in(pool: Obj) -> None:
-    """Fill in, in place, the CRD's defaults of a NodePool.
-
-    Durations stay as they were written: Karpenter's patches carry only what it changes itself. Seen
-    on the real control plane (v1.14.1), where a pool's ``1h`` is ``1h`` to its end.
-    """
-    spec: Obj = pool.setdefault("spec", {})
-    disruption: Obj = spec.setdefault("disruption", {})
-    disruption.setdefault("consolidateAfter", "0s")
-    disruption.setdefault("consolidationPolicy", "WhenEmptyOrUnderutilized")
-    disruption.setdefault("budgets", [{"nodes": "10%"}])
-    template: Obj = spec.setdefault("template", {}).setdefault("spec", {})
-    template.setdefault("expireAfter", "720h")
-
-
 def hash_of(pool: Obj) -> str:
     """Return the hash of the template, requirements left out; not the real one's figure.
 
@@ -122,19 +107,20 @@ def claim_from(pool: Obj, labels: dict[str, str], requirements: list[Obj]) -> Ob
             },
             "generateName": f"{name_of(pool)}-",
             "labels": labels,
-            "ownerReferences": [_owner(pool)],
+            "ownerReferences": [reference_to(pool)],
         },
         "spec": {"expireAfter": "720h", **spec, "requirements": requirements},
     }
 
 
-def _owner(pool: Obj) -> Obj:
+def reference_to(owner: Obj) -> Obj:
+    """Return the owner reference that Karpenter writes for a NodePool or a NodeClaim."""
     return {
         "apiVersion": "karpenter.sh/v1",
         "blockOwnerDeletion": True,
-        "kind": "NodePool",
-        "name": name_of(pool),
-        "uid": uid_of(pool),
+        "kind": owner["kind"],
+        "name": name_of(owner),
+        "uid": uid_of(owner),
     }
 
 

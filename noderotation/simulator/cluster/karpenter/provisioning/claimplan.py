@@ -32,6 +32,7 @@ from noderotation.simulator.cluster.karpenter.quantities import least_common, re
 from noderotation.simulator.cluster.objects import Obj, labels_of, name_of, namespace_of
 from noderotation.simulator.cluster.scheduling.nodeaffinity import matches_node, node_terms
 from noderotation.simulator.cluster.scheduling.placement import Fitting, Place, Snapshot
+from noderotation.simulator.cluster.scheduling.podaffinity import affinity_terms
 from noderotation.simulator.cluster.scheduling.podselector import pod_selector
 from noderotation.simulator.cluster.scheduling.resources import (
     Amounts,
@@ -40,8 +41,8 @@ from noderotation.simulator.cluster.scheduling.resources import (
     total_of,
 )
 from noderotation.simulator.cluster.scheduling.taints import tolerates
+from noderotation.simulator.cluster.scheduling.topologyspread import spread_constraints
 
-_REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _MOST_TYPES: Final = 600
 
 
@@ -181,20 +182,10 @@ def static_plan(template: Template, hostname: str) -> ClaimPlan:
 
 def topology_keys(pod: Obj) -> list[str]:
     """Return the topologies in which it matters where a Pod is."""
-    spec: Obj = pod.get("spec") or {}
-    affinity: Obj = spec.get("affinity") or {}
-    terms: list[Obj] = [
-        *spread_constraints(pod),
-        *((affinity.get("podAffinity") or {}).get(_REQUIRED) or ()),
-        *((affinity.get("podAntiAffinity") or {}).get(_REQUIRED) or ()),
-    ]
-    return list(dict.fromkeys(str(term.get("topologyKey", "")) for term in terms))
-
-
-def spread_constraints(pod: Obj) -> list[Obj]:
-    """Return the spread constraints that must hold."""
-    constraints: list[Obj] = (pod.get("spec") or {}).get("topologySpreadConstraints") or []
-    return [one for one in constraints if one.get("whenUnsatisfiable") != "ScheduleAnyway"]
+    keys = [one["topologyKey"] for one in spread_constraints(pod)]
+    for kind in ("podAffinity", "podAntiAffinity"):
+        keys += [term.topology_key for term in affinity_terms(pod, kind)]
+    return list(dict.fromkeys(keys))
 
 
 def _settled(offers: Sequence[Offer], key: str, pod: Obj, snapshot: Snapshot) -> list[Offer]:

@@ -34,7 +34,6 @@ WELL_KNOWN: Final = frozenset(
     }
 )
 """Labels whose values Karpenter knows from the instance types."""
-_INCLUSIVE: Final = {"Gte": ("Gt", -1), "Lte": ("Lt", 1)}
 
 
 @dataclass(frozen=True)
@@ -52,8 +51,11 @@ class Offer:
 
 
 def requirements_from(items: Iterable[Obj]) -> tuple[Requirement, ...]:
-    """Return the requirements of a NodePool or NodeClaim; Gte and Lte become Gt and Lt."""
-    return tuple(_requirement(item) for item in items)
+    """Return the requirements of a NodePool or NodeClaim. Gte and Lte are not modelled."""
+    return tuple(
+        Requirement(one["key"], one["operator"], frozenset(one.get("values") or ()))
+        for one in items
+    )
 
 
 def offers_for(
@@ -111,12 +113,3 @@ def _offer(labels: Mapping[str, str], instance: InstanceType, offering: Offering
     if any(labels.get(key, value) != value for key, value in known.items()):
         return None
     return Offer(instance, offering, {**labels, **known})
-
-
-def _requirement(item: Obj) -> Requirement:
-    operator: str = item["operator"]
-    values: list[str] = item.get("values") or []
-    if operator in _INCLUSIVE:
-        operator, shift = _INCLUSIVE[operator]
-        values = [str(int(values[0]) + shift)]
-    return Requirement(item["key"], operator, frozenset(values))

@@ -5,13 +5,14 @@ that will have to move. Seen in ``provisioning/provisioner.go`` (Schedule, NewSc
 ``disruption/helpers.go`` (SimulateScheduling).
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.controllers.podfacts import phase_of
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.conditions import is_true
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import is_settling
 from noderotation.simulator.cluster.karpenter.nodepool.template import (
@@ -35,6 +36,7 @@ from noderotation.simulator.cluster.objects import (
 )
 from noderotation.simulator.cluster.scheduling.resources import amounts_of
 from noderotation.simulator.cluster.scheduling.volumes import Volumes
+from noderotation.simulator.cluster.store.identity import LETTERS
 from noderotation.simulator.cluster.store.kinds import (
     DAEMONSETS,
     NAMESPACES,
@@ -44,8 +46,6 @@ from noderotation.simulator.cluster.store.kinds import (
     STORAGE,
 )
 
-# The letters of apimachinery's rand.String, as the API server generates names.
-_LETTERS: Final = "bcdfghjklmnpqrstvwxz2456789"
 _SUFFIX: Final = 5
 
 
@@ -54,7 +54,6 @@ class Prospect:
     """A plan, and the Pods that it is about beside those that wait."""
 
     plan: Plan
-    waiting: Sequence[Obj]
     moving: Sequence[Obj] = field(default_factory=tuple)
     """Pods of machines that are leaving already."""
 
@@ -107,7 +106,7 @@ class Plans:
         waiting, moving = self.waiting(), self.moving()
         pods = [*waiting, *also, *moving]
         if not pods:
-            return Prospect(Plan(), waiting, moving)
+            return Prospect(Plan(), moving)
         simulation = Simulation(
             [one for one in self._context.view().staying if one.provider_id not in without],
             self.templates(),
@@ -116,7 +115,7 @@ class Plans:
             self._is_closed(moving) if consolidating else None,
             volumes=Volumes(*map(self._context.store.all, STORAGE)),
         )
-        return Prospect(simulation.solve(pods), waiting, moving)
+        return Prospect(simulation.solve(pods), moving)
 
     def templates(self) -> list[Template]:
         """Return the pools that new machines may come from, by weight."""
@@ -156,7 +155,7 @@ class Plans:
         claim = plan.claim()
         rng = self._context.rng
         for _ in range(10):
-            suffix = "".join(rng.choice(_LETTERS) for _ in range(_SUFFIX))
+            suffix = "".join(rng.choice(LETTERS) for _ in range(_SUFFIX))
             claim["metadata"]["name"] = f"{claim['metadata']['generateName']}{suffix}"
             try:
                 return name_of(self._context.store.create(NODECLAIMS, claim))
@@ -170,26 +169,20 @@ class Plans:
         used = self._context.view().resources_of(name_of(pool))
         return any(used.get(name, 0) > amount for name, amount in limits.items())
 
-    def _is_closed(self, moving: Iterable[Obj]) -> _Settling:
+    def _is_closed(self, moving: Iterable[Obj]) -> Callable[[Machine, Obj], bool]:
+        """Return the rule that keeps Pods that needn't move away from machines that are still settling."""
         pools = {name_of(pool): pool for pool in self.pools()}
-        return _Settling(pools, {uid_of(pod) for pod in moving}, self._context)
+        must_move = {uid_of(pod) for pod in moving}
 
+        def is_closed(machine: Machine, pod: Obj) -> bool:
+            pool = pools.get(machine.pool)
+            if pool is None or machine.claim is None or uid_of(pod) in must_move:
+                return False
+            if phase_of(pod) == "Pending":
+                return False
+            return is_settling(pool, machine.claim, self._context.clock.now())
 
-class _Settling:
-    """Keeps Pods that needn't move away from machines that are still settling."""
-
-    def __init__(self, pools: dict[str, Obj], moving: Collection[str], context: Context) -> None:
-        self._pools = pools
-        self._moving = moving
-        self._context = context
-
-    def __call__(self, machine: Machine, pod: Obj) -> bool:
-        pool = self._pools.get(machine.pool)
-        if pool is None or machine.claim is None or uid_of(pod) in self._moving:
-            return False
-        if (pod.get("status") or {}).get("phase", "Pending") == "Pending":
-            return False
-        return is_settling(pool, machine.claim, self._context.clock.now())
+        return is_closed
 
 
 def _pod_of(daemon_set: Obj) -> Obj:

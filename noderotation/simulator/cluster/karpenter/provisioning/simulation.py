@@ -15,11 +15,7 @@ from decimal import Decimal
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.nodepool.template import spec_of
 from noderotation.simulator.cluster.karpenter.pods import is_of_daemon_set
-from noderotation.simulator.cluster.karpenter.provisioning.claimplan import (
-    ClaimPlan,
-    Template,
-    spread_constraints,
-)
+from noderotation.simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan, Template
 from noderotation.simulator.cluster.karpenter.provisioning.offers import Offer
 from noderotation.simulator.cluster.karpenter.quantities import greatest, without_debts
 from noderotation.simulator.cluster.karpenter.view import Machine, using
@@ -38,6 +34,7 @@ from noderotation.simulator.cluster.scheduling.resources import (
     total_of,
 )
 from noderotation.simulator.cluster.scheduling.taints import tolerates
+from noderotation.simulator.cluster.scheduling.topologyspread import spread_constraints
 from noderotation.simulator.cluster.scheduling.volumes import Volumes
 
 _ZERO = Decimal(0)

@@ -4,8 +4,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from noderotation.simulator.verdict.case import DO_NOT_DISRUPT, OperatorMark
+from noderotation.simulator.verdict.checks import judge
 from noderotation.simulator.verdict.history import Change, read, write
-from noderotation.simulator.verdict.record import judge_record, read_record, write_record
+from noderotation.simulator.verdict.record import read_record, write_record
 from tests.support.simulator.verdict.histories import GOOD, POOL, HistoryBuilder, history_of
 
 
@@ -52,6 +53,8 @@ def test_karpenters_planning_time_is_saved(tmp_path: Path) -> None:
 def test_the_verdict_needs_the_marks(tmp_path: Path) -> None:
     file = tmp_path / "history.jsonl"
     write_record(history(), [MARK], file)
-    assert judge_record(file, POOL).is_pass
+    changes, marks = read_record(file)
+    assert judge(changes, POOL, marks).is_pass
     write_record(history(), [], file)
-    assert {one.check for one in judge_record(file, POOL).violations} == {"nothing_left"}
+    changes, marks = read_record(file)
+    assert {one.check for one in judge(changes, POOL, marks).violations} == {"nothing_left"}

@@ -113,13 +113,6 @@ def test_a_finished_pod_and_one_of_others_stand_for_nothing(world: World) -> Non
     assert conditions(world) == []
 
 
-def test_who_wants_all_addresses_gets_them(world: World) -> None:
-    service(world, publishNotReadyAddresses=True)
-    world.pod("web", annotations={READY_AFTER: "never"})
-    world.run(10)
-    assert conditions(world) == [(True, False, False)]
-
-
 @pytest.mark.parametrize(
     ("port", "expected"),
     [

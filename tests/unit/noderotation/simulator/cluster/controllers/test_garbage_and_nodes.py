@@ -147,16 +147,6 @@ def test_an_owner_in_the_foreground_goes_when_nobody_names_it_any_more() -> None
     assert (there(world), [one["name"] for one in owners]) == (["child", "other"], ["other"])
 
 
-def test_orphans_stay_without_their_owner() -> None:
-    world = World()
-    config(world, "child", config(world, "owner"), blocks=True)
-    world.settle()
-    world.store.delete(CONFIGMAPS, "default", "owner", propagation="Orphan")
-    world.settle()
-    assert there(world) == ["child"]
-    assert "ownerReferences" not in world.get(CONFIGMAPS, "child")["metadata"]
-
-
 def test_a_deletion_in_the_background_overtakes_one_in_the_foreground() -> None:
     world = World()
     config(world, "child", config(world, "owner"), blocks=True)

@@ -18,18 +18,16 @@ def pod(name: str, node: str = "n", ready: int | None = 0, **more: Obj) -> Obj:
 
 
 def test_who_is_worth_least_is_given_up_first() -> None:
-    cheap = {"controller.kubernetes.io/pod-deletion-cost": "-1"}
     pods = [
         pod("old"),
         pod("young", "o", ready=9),
         pod("crowded", "m"),
         pod("beside", "m", ready=None),
-        pod("cheap", "p", annotations=cheap),
         pod("pending", "q", ready=None),
         pod("homeless", "", ready=None),
     ]
     found = [name_of(one) for one in by_worth(pods)]
-    assert found == ["homeless", "beside", "pending", "cheap", "crowded", "young", "old"]
+    assert found == ["homeless", "beside", "pending", "crowded", "young", "old"]
 
 
 def test_a_pod_is_released_and_adopted_by_its_labels() -> None:

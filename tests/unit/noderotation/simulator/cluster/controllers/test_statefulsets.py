@@ -58,12 +58,6 @@ def test_all_at_once_when_asked_for() -> None:
     assert births(world) == ["0 ADDED db-0", "0 ADDED db-1", "0 ADDED db-2"]
 
 
-def test_ordinals_may_start_elsewhere() -> None:
-    world = db_of(2, ordinals={"start": 5})
-    world.run(20)
-    assert world.names("db") == ["db-5", "db-6"]
-
-
 def test_the_same_name_comes_back_only_after_the_old_one_is_gone() -> None:
     world = db_of(2)
     world.run(20)

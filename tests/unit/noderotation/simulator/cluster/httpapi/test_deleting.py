@@ -5,7 +5,7 @@ import pytest
 from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
 from tests.support.simulator.cluster.httpapi.client import CLAIM, NODE, PODS_PATH, Client
-from tests.support.simulator.cluster.store.worlds import World, bound, node, pod
+from tests.support.simulator.cluster.store.worlds import World, bound, node
 
 
 def test_a_delete_of_what_goes_at_once_is_a_success(world: World, client: Client) -> None:
@@ -58,8 +58,6 @@ def test_a_delete_under_a_condition_that_does_not_hold_is_a_conflict(
     [
         ({"propagationPolicy": "Foreground"}, "", ["foregroundDeletion"]),
         ({}, "?propagationPolicy=Foreground", ["foregroundDeletion"]),
-        ({"propagationPolicy": "Orphan"}, "", ["orphan"]),
-        ({"orphanDependents": True}, "", ["orphan"]),
     ],
 )
 def test_a_delete_may_wait_for_what_is_owned(
@@ -79,15 +77,6 @@ def test_a_delete_in_an_unknown_way_is_invalid(world: World, client: Client) -> 
         422,
         (
             'DeleteOptions.meta.k8s.io "" is invalid: propagationPolicy: Unsupported value: '
-            '"Sideways": supported values: "Foreground", "Background", "Orphan", "nil"'
+            '"Sideways": supported values: "Foreground", "Background", "nil"'
         ),
     )
-
-
-def test_a_collection_is_deleted_by_its_selector(world: World, client: Client) -> None:
-    for name, app in (("a", "x"), ("b", "y")):
-        labelled = pod(name)
-        labelled["metadata"]["labels"] = {"app": app}
-        world.store.create(PODS, labelled)
-    status, body = client.ask("DELETE", f"{PODS_PATH}?labelSelector=app%3Dx")
-    assert (status, body["status"], client.names(PODS_PATH)) == (200, "Success", ["b"])

@@ -185,6 +185,6 @@ def test_calls_are_recorded_as_the_audit_log_has_them(
         Call("create", "nodes", "", 409),
         Call("update", "nodes/status", "n1", 200),
         Call("delete", "nodes", "n1", 200),
-        Call("deletecollection", "nodes", "", 200),
+        Call("deletecollection", "nodes", "", 405),
         Call("get", "/version", "", 200),
     ]

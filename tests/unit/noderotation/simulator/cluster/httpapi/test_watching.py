@@ -46,7 +46,6 @@ def history(world: World) -> World:
             [("ADDED", "n2"), ("DELETED", "n1"), ("DELETED", "n2")],
         ),
         ("watch=1&labelSelector=!a", []),
-        ("watch=1&resourceVersion=5&allowWatchBookmarks=true", [("BOOKMARK", "")]),
     ],
 )
 def test_a_watch_tells_what_its_query_means(
@@ -73,19 +72,6 @@ def test_a_watch_of_a_namespace_tells_of_no_other(world: World, client: Client) 
     world.store.create(PODS, other)
     world.store.create(PODS, pod("a"))
     assert told(client, f"{PODS_PATH}?watch=1") == [("ADDED", "a")]
-
-
-def test_a_bookmark_tells_how_far_everything_is_told(history: World, client: Client) -> None:
-    path = "/api/v1/nodes?watch=1&resourceVersion=1&allowWatchBookmarks=1&timeoutSeconds=0"
-    *_, last = client.watch(path)
-    assert last == {
-        "type": "BOOKMARK",
-        "object": {
-            "kind": "Node",
-            "apiVersion": "v1",
-            "metadata": {"resourceVersion": str(history.store.revision)},
-        },
-    }
 
 
 def test_a_streaming_list_ends_with_a_bookmark_that_says_so(history: World, client: Client) -> None:

@@ -113,12 +113,6 @@ def test_a_patch_of_an_unknown_sort_is_not_understood(world: World, client: Clie
     assert (status, body["reason"]) == (415, "UnsupportedMediaType")
 
 
-def test_protobuf_is_not_understood(client: Client) -> None:
-    kind = "application/vnd.kubernetes.protobuf"
-    status, body = client.ask("POST", PODS_PATH, pod("a"), kind)
-    assert (status, body["reason"]) == (415, "UnsupportedMediaType")
-
-
 @pytest.mark.parametrize(
     ("method", "path"), [("POST", NODE), ("PUT", "/api/v1/nodes"), ("PATCH", "/api/v1/nodes")]
 )

@@ -115,10 +115,6 @@ def test_a_pod_that_is_not_ready_may_go_where_the_budget_says_so() -> None:
     assert limits.will_move(unready, NOW)
 
 
-@pytest.mark.parametrize(
-    ("cost", "priority", "figure"),
-    [("", 0, 1.0), ("134217728", 0, 2.0), ("x", 0, 1.0), ("", 33554432, 2.0), ("", 2**30, 10.0)],
-)
-def test_moving_a_pod_costs_more_or_less(cost: str, priority: int, figure: float) -> None:
-    annotations = {"controller.kubernetes.io/pod-deletion-cost": cost} if cost else {}
-    assert eviction_cost(pod({"annotations": annotations}, {"priority": priority})) == figure
+@pytest.mark.parametrize(("priority", "figure"), [(0, 1.0), (33554432, 2.0), (2**30, 10.0)])
+def test_moving_a_pod_costs_more_or_less(priority: int, figure: float) -> None:
+    assert eviction_cost(pod({}, {"priority": priority})) == figure

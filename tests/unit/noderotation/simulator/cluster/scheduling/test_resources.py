@@ -7,7 +7,6 @@ import pytest
 from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.scheduling.resources import (
     add,
-    fits,
     format_quantity,
     lacking,
     parse_quantity,
@@ -122,7 +121,7 @@ def test_amounts_are_added_compared_and_taken_away_by_name() -> None:
     one, two = {"cpu": Decimal(1)}, {"cpu": Decimal(2), "memory": Decimal(5)}
     assert add(one, two) == total_of([one, two]) == {"cpu": Decimal(3), "memory": Decimal(5)}
     assert subtract(one, two) == {"cpu": Decimal(-1), "memory": Decimal(-5)}
-    assert (fits(one, two), fits(two, one)) == (True, False)
+    assert lacking(one, two) == []
     assert lacking(two, one) == ["cpu", "memory"]
     # Nothing is never too much, even where there is less than nothing.
-    assert fits({"cpu": Decimal(0)}, {"cpu": Decimal(-1)})
+    assert lacking({"cpu": Decimal(0)}, {"cpu": Decimal(-1)}) == []

@@ -98,13 +98,16 @@ def test_a_strategic_patch_merges_lists_by_their_keys(world: World) -> None:
     world.store.create(DEPLOYMENTS, made)
     changes: Obj = {
         "$setElementOrder/containers": [{"name": "a"}, {"name": "b"}],
-        "containers": [{"name": "b", "image": "y:2"}, {"name": "a", "$patch": "delete"}],
+        "containers": [{"name": "b", "image": "y:2"}],
         "tolerations": [{"key": "u"}],
     }
     patch: Obj = {"spec": {"template": {"spec": changes}}}
     patched = world.store.patch(DEPLOYMENTS, "default", "web", patch, STRATEGIC_PATCH)
     spec = patched["spec"]["template"]["spec"]
-    assert [(one["name"], one["image"]) for one in spec["containers"]] == [("b", "y:2")]
+    assert [(one["name"], one["image"]) for one in spec["containers"]] == [
+        ("a", "x:1"),
+        ("b", "y:2"),
+    ]
     assert spec["tolerations"] == [{"key": "u"}]
 
 
@@ -134,27 +137,6 @@ def test_no_patch_changes_what_was_stored_before(
     assert patched["metadata"]["generation"] == 2
     assert stored == before
     assert world.store.events_after(0)[0].obj == before
-
-
-def test_finalizers_are_added_to_and_taken_from_by_a_strategic_patch(world: World) -> None:
-    world.store.create(NODES, node("n1", finalizers=["a", "b"]))
-    patch: Obj = {
-        "metadata": {"finalizers": ["c"], "$deleteFromPrimitiveList/finalizers": ["a"]},
-    }
-    patched = world.store.patch(NODES, "", "n1", patch, STRATEGIC_PATCH)
-    assert sorted(patched["metadata"]["finalizers"]) == ["b", "c"]
-
-
-def test_a_strategic_patch_may_replace_what_it_would_merge(world: World) -> None:
-    stored = node("n1", labels={"a": "1"}) | {"spec": {"taints": [{"key": "t"}], "podCIDR": "x"}}
-    world.store.create(NODES, stored)
-    patch: Obj = {
-        "metadata": {"labels": {"$patch": "replace", "b": "2"}},
-        "spec": {"taints": [{"$patch": "replace"}, {"key": "u"}], "podCIDR": None},
-    }
-    patched = world.store.patch(NODES, "", "n1", patch, STRATEGIC_PATCH)
-    assert patched["metadata"]["labels"] == {"b": "2"}
-    assert patched["spec"] == {"taints": [{"key": "u"}]}
 
 
 def test_custom_kinds_take_no_strategic_patch(world: World) -> None:

@@ -54,7 +54,6 @@ POD: Obj = {
         (PODS, POD, "spec.nodeName!=n2,status.phase==Running", True),
         (PODS, POD, "status.phase!=Running", False),
         (PODS, POD, "metadata.name=a,metadata.namespace=shop", True),
-        (PODS, POD, "spec.hostNetwork=false", True),
         (NODES, {"metadata": {"name": "n"}, "spec": {}}, "spec.unschedulable=false", True),
         (
             NODES,
@@ -62,8 +61,12 @@ POD: Obj = {
             "spec.unschedulable=true",
             True,
         ),
-        (EVENTS, {"involvedObject": {"uid": "u"}, "type": "Normal"}, "involvedObject.uid=u", True),
-        (EVENTS, {"source": {"component": "k"}}, "source=k", True),
+        (
+            EVENTS,
+            {"involvedObject": {"name": "u"}, "type": "Normal"},
+            "involvedObject.name=u",
+            True,
+        ),
         (NODECLAIMS, {"metadata": {"name": "c"}}, "metadata.name=c", True),
     ],
 )

@@ -6,7 +6,7 @@ import pytest
 
 from noderotation.simulator.cluster.objects import Obj
 from noderotation.simulator.cluster.store.apierrors import RefusedError
-from noderotation.simulator.cluster.store.kinds import PODS, PRIORITYCLASSES, RESOURCEQUOTAS
+from noderotation.simulator.cluster.store.kinds import PODS, RESOURCEQUOTAS
 from tests.support.simulator.cluster.store.worlds import World, asking, bound, pod, told
 
 SMALL = asking({"cpu": "500m", "memory": "1Gi"}, {"memory": "1Gi"})
@@ -51,7 +51,7 @@ def test_only_what_is_exceeded_is_named(world: World) -> None:
     )
 
 
-@pytest.mark.parametrize("key", ["cpu", "requests.cpu", "memory", "limits.memory"])
+@pytest.mark.parametrize("key", ["cpu", "requests.cpu", "memory"])
 def test_what_a_quota_counts_must_be_said(world: World, key: str) -> None:
     limit(world, {key: "10"})
     assert refusal(world, pod("a")) == (
@@ -65,7 +65,6 @@ def test_what_a_quota_counts_must_be_said(world: World, key: str) -> None:
     ("key", "most"),
     [
         ("cpu", "400m"),
-        ("limits.memory", "1023Mi"),
         ("requests.example.com/gpu", "1"),
         ("count/pods", "0"),
     ],
@@ -100,42 +99,3 @@ def test_a_pod_that_should_have_ended_is_no_longer_counted(world: World) -> None
     assert refusal(world, pod("b"))[:2] == (403, "Forbidden")
     world.clock.advance(timedelta(seconds=61))
     world.store.create(PODS, pod("b"))
-
-
-@pytest.mark.parametrize(
-    ("scope", "counted"),
-    [
-        ({"operator": "In", "values": ["low"]}, True),
-        ({"operator": "In", "values": ["other"]}, False),
-        ({"operator": "NotIn", "values": ["low"]}, False),
-        ({"operator": "Exists"}, True),
-        ({"operator": "DoesNotExist"}, False),
-    ],
-)
-def test_a_quota_may_be_for_one_priority_class(world: World, scope: Obj, counted: bool) -> None:
-    world.store.create(PRIORITYCLASSES, {"metadata": {"name": "low"}, "value": -1})
-    selector = {"matchExpressions": [scope | {"scopeName": "PriorityClass"}]}
-    limit(world, {"pods": "0"}, scopeSelector=selector)
-    made = pod("a", priorityClassName="low")
-    if counted:
-        assert refusal(world, made)[:2] == (403, "Forbidden")
-    else:
-        world.store.create(PODS, made)
-
-
-@pytest.mark.parametrize(
-    ("scope", "counted"),
-    [
-        ("BestEffort", True),
-        ("NotBestEffort", False),
-        ("Terminating", False),
-        ("CrossNamespacePodAffinity", False),
-        ("NotTerminating", True),
-    ],
-)
-def test_a_quota_may_be_for_one_sort_of_pods(world: World, scope: str, counted: bool) -> None:
-    limit(world, {"pods": "0"}, scopes=[scope])
-    if counted:
-        assert refusal(world, pod("a"))[:2] == (403, "Forbidden")
-    else:
-        world.store.create(PODS, pod("a"))
