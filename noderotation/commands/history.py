@@ -6,7 +6,7 @@ from typing import Final
 import click
 
 from hooks.history.model import Outcome
-from noderotation.console import print_note, print_text, to_json
+from noderotation.console import print_note, print_text, printable, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags, require_name
 from noderotation.flags.shared import output_flag
 from noderotation.forecast.history.node_ages import known_nodes
@@ -22,7 +22,6 @@ from noderotation.inputs.source import Source
 from noderotation.output.history.history_data import history_csv, history_json
 from noderotation.output.history.history_text import history_text
 from noderotation.output.history.node_text import node_text
-from noderotation.output.layout import printable
 
 _DEFAULT_PERIOD: Final = timedelta(hours=24)
 

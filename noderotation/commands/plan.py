@@ -7,7 +7,7 @@ from functools import partial
 
 import click
 
-from noderotation.console import print_note, print_result, print_text, to_json
+from noderotation.console import print_note, print_result, print_text, printable, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
@@ -32,7 +32,6 @@ from noderotation.inputs.source import Source
 from noderotation.output import rollout, rollout_json
 from noderotation.output.answers.render import first_paragraph, render_answer
 from noderotation.output.json_output import plan_json
-from noderotation.output.layout import printable
 from noderotation.output.rollout import CANNOT_TELL, Answer, confirmation
 from noderotation.output.text import plan_text
 from noderotation.output.what_if import Summary, summarize, what_if_fields

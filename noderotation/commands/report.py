@@ -9,7 +9,7 @@ from typing import Final
 import click
 
 from hooks.history.model import BlockedBy
-from noderotation.console import print_note, print_text, to_json
+from noderotation.console import print_note, print_text, printable, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags
 from noderotation.flags.shared import output_flag
 from noderotation.flags.values import SECOND, duration_flag
@@ -27,7 +27,6 @@ from noderotation.inputs.source import Source
 from noderotation.output.history.report_data import report_csv, report_json
 from noderotation.output.history.report_html import report_html
 from noderotation.output.history.report_text import report_text
-from noderotation.output.layout import printable
 from noderotation.wrapping import STANDARD_WIDTH
 
 _DEFAULT_PERIOD: Final = timedelta(days=30)

@@ -12,7 +12,7 @@ from hooks.protocol.manifests.suggestions import closest_names
 from hooks.rotation.disruption.unrenewed import block_end
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.apply.procedure import Dialogue, apply_suggestion
-from noderotation.console import to_json
+from noderotation.console import printable, to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
 from noderotation.flags.shared import grouped, output_flag, source_flags
@@ -23,7 +23,7 @@ from noderotation.forecast.suggest.needs import Request, lacks_windows
 from noderotation.forecast.suggest.suggestion import Suggestion, suggest
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
-from noderotation.output.layout import SCREEN_HEIGHT, printable
+from noderotation.output.layout import SCREEN_HEIGHT
 from noderotation.output.suggest.render import (
     brief_text,
     details_text,

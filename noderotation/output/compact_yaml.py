@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
-from noderotation.output.layout import SCREEN, printable
+from noderotation.console import printable
+from noderotation.output.layout import SCREEN
 
 _PLAIN: Final = re.compile(r"[A-Za-z][A-Za-z0-9_./-]*|([0-9]+[hms])+")
 _KEYWORDS: Final = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})

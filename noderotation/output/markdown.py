@@ -9,7 +9,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from noderotation.output.layout import SCREEN, Block, Items, narrow_table_lines, printable
+from noderotation.console import printable
+from noderotation.output.layout import SCREEN, Block, Items
 
 _ACTIVE: Final = re.compile(r"[`<>@&\[\]]|(?<=:)/")
 _TOKEN: Final = re.compile(r"`(?P<code>[^` ][^`]*)`(?P<end>[.,;:]?)(?!\S)|\S+")
@@ -27,7 +28,7 @@ def markdown_text(blocks: Sequence[Block]) -> str:
             parts.append("\n".join(f"- {_inline(row)}" for row in block.rows if row))
         elif block.rows:
             rows = [list(map(_inert, row)) for row in block.rows]
-            lines = narrow_table_lines(block._replace(rows=rows), SCREEN)
+            lines = (line for row in block._replace(rows=rows).lines(SCREEN) for line in row)
             parts.append("\n".join(("```", *lines, "```")))
     return "\n\n".join(filter(None, parts))
 

@@ -5,8 +5,9 @@ from datetime import datetime
 from typing import Final
 
 from hooks.rotation.model.present import Present, combine
+from noderotation.console import printable
 from noderotation.forecast.wording import named
-from noderotation.output.layout import Screen, printable
+from noderotation.output.layout import Screen
 from noderotation.output.one_screen import Part, paragraph
 
 _MAX_WORKLOADS: Final = 10

@@ -5,8 +5,9 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from hooks.rotation.disruption.gap import Gap
+from noderotation.console import printable
 from noderotation.forecast.wording import named_pools
-from noderotation.output.layout import Screen, printable
+from noderotation.output.layout import Screen
 from noderotation.output.one_screen import Part
 
 _MAX_GROUPS: Final = 3

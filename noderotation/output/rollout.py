@@ -21,6 +21,7 @@ from noderotation.forecast.model.requests.request import Request, Selectors
 from noderotation.forecast.wording import all_named, counted, local
 from noderotation.output import failed_nodes
 from noderotation.output.layout import SCREEN_HEIGHT, Screen
+from noderotation.output.one_screen import Part, one_screen
 from noderotation.output.rollout_problems import (
     ABOUT_PODS,
     Group,
@@ -100,17 +101,16 @@ def as_text(answer: Answer, *, complete: bool) -> str:
     screen, warnings = Screen(unlimited=complete), warning_lines(answer.request)
     tail = [*_change_lines(answer.estimate, screen), *screen.notes(answer.notes, "  ")]
     flags = "--all" if answer.is_preview else "--dry-run --all"
-    head, body = list[str](), list[str]()
-    for brevity in _EVER_BRIEFER:
+    # The warnings of a real request are already on the screen.
+    shown, printed = (warnings, 0) if answer.is_preview else ([], len(warnings))
+    forms = []
+    for brevity in _EVER_BRIEFER[:1] if complete else _EVER_BRIEFER:
         summary = [*answer.opening, *_summary(answer, brevity)]
         head = [line for text in summary for line in screen.wrap(text)]
         body = [line for text in _problems(answer, brevity) for line in screen.wrap(text, "- ")]
-        body += tail
-        if brevity != _EVER_BRIEFER[0]:
-            body += screen.wrap(f"Add {flags} to see all names, causes and advice.")
-        if complete or len(warnings) + len(head) + len(body) <= SCREEN_HEIGHT:
-            break
-    return "\n".join([*head, *(warnings if answer.is_preview else ()), *body])
+        forms.append([*head, *shown, *body, *tail])
+    hint = f"Add {flags} to see all names, causes and advice."
+    return "\n".join(one_screen([[Part(0, forms)]], screen, hint, SCREEN_HEIGHT - printed))
 
 
 def _summary(answer: Answer, brevity: _Brevity) -> Iterator[str]:

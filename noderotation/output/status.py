@@ -22,11 +22,7 @@ from noderotation.output.present import present_parts
 from noderotation.output.protection import gap_parts
 from noderotation.output.rollout import finish_sentence, karpenter_sentence
 from noderotation.output.status_details import background_of, news_of
-from noderotation.output.status_table import (
-    attention_order,
-    ever_shorter_tables,
-    table_with_reasons,
-)
+from noderotation.output.status_table import attention_order, table_in_words, table_with_reasons
 from noderotation.wrapping import fit_lines, terminal_width
 
 _STATUS_WIDTH: Final = 80
@@ -44,10 +40,14 @@ def status_text(report: StatusReport, *, everything: bool = False) -> str:
     screen = Screen(min(terminal_width(), _STATUS_WIDTH), unlimited=everything)
     pools = report.pools
     now = report.now
-    tables = [table_with_reasons(pools, now)] if everything else ever_shorter_tables(pools, now)
-    below_table = [paragraph(_REQUESTS, text, screen) for text in _doubts(pools, now)]
+    rows = table_with_reasons(pools, now) if everything else table_in_words(pools, now)
+    table = [
+        Part(_TABLE, [row], is_required=not n, noun="more NodePool")
+        for n, row in enumerate(rows or [["There are no NodePools."]])
+    ]
+    table += (paragraph(_REQUESTS, text, screen) for text in _doubts(pools, now))
     if everything and any(each.policy for each in pools):
-        below_table.append(paragraph(_NOTES, _LEGEND, screen))
+        table.append(paragraph(_NOTES, _LEGEND, screen))
     unused = [note.text for note in report.notes if note.topic == UNUSED_POLICY]
     unready = [note.text for note in report.notes if note.topic == NEW_NODES]
     off = [note for note in report.notes if note.topic == PROTECTIONS]
@@ -61,14 +61,11 @@ def status_text(report: StatusReport, *, everything: bool = False) -> str:
             *(paragraph(_REQUESTS, text, screen) for text in _progress_sentences(pools) if text),
             *(paragraph(_DRIFT, text, screen) for text in _drift_sentences(report) if text),
         ],
-        [
-            Part(_TABLE, tables if pools else [["There are no NodePools."]], is_required=True),
-            *below_table,
-        ],
+        table,
         _detail_parts(pools, now, screen),
         [paragraph(_NOTES, f"note: {note}", screen) for note in notes],
     ]
-    hint = SEE_ALL if len(pools) <= 1 else "Add a NodePool's name, or --all, to see the rest."
+    hint = SEE_ALL if len(pools) <= 1 else "Add a NodePool's name, or --all, to see {}."
     lines = one_screen(topics, screen, hint)
     # What is turned off is no news, so it must not push a problem off the screen.
     topics[-1] += (paragraph(_NOTES, f"note: {note}", screen, least=2) for note in off)

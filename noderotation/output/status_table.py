@@ -8,12 +8,15 @@ from hooks.rotation.model.present import Condition
 from hooks.rotation.model.reason_traits import Topic
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.status import Phase
+from noderotation.console import printable
 from noderotation.forecast.model.requests.outcomes import last_end, unblocked
 from noderotation.forecast.model.status.pool_status import PoolStatusReport, RotationProgress
-from noderotation.forecast.wording import counted, local, roughly
-from noderotation.output.layout import SCREEN_HEIGHT, printable, table_lines
+from noderotation.forecast.wording import local, roughly
+from noderotation.output.layout import row_lines
+from noderotation.wrapping import terminal_width
 
 _UNKNOWN: Final = "unknown"
+_FORECAST: Final = ("NEXT", "LEFT", "DONE (UTC)")
 _STOPS: Final = {
     Reason.POOL_DELETING: "Being deleted",
     Reason.NO_POLICY: "No policy",
@@ -52,27 +55,22 @@ _PHASES: Final = {
 }
 
 
-def table_with_reasons(pools: Sequence[PoolStatusReport], now: datetime) -> list[str]:
-    """Return the table of ``--all``, which has the phases and reasons of the JSON output."""
+def table_with_reasons(pools: Sequence[PoolStatusReport], now: datetime) -> list[list[str]]:
+    """Return the rows of ``--all``, which has the phases and reasons of the JSON output."""
     rows = [
         (printable(each.pool), each.phase.value, each.reason.value, *_forecast_cells(each, now))
         for each in pools
     ]
-    return table_lines(("POOL", "PHASE", "REASON", "NEXT", "LEFT", "DONE (UTC)"), rows)
+    return row_lines(("POOL", "PHASE", "REASON", *_FORECAST), rows, terminal_width())
 
 
-def ever_shorter_tables(pools: Sequence[PoolStatusReport], now: datetime) -> list[list[str]]:
-    """Return the table in plain words, followed by forms with fewer rows. Quiet NodePools come last."""
+def table_in_words(pools: Sequence[PoolStatusReport], now: datetime) -> list[list[str]]:
+    """Return the rows in plain words. Quiet NodePools come last."""
     rows = [
         (printable(each.pool), _state(each, now), *_forecast_cells(each, now))
         for each in sorted(pools, key=attention_order)
     ]
-    header = ("POOL", "STATE", "NEXT", "LEFT", "DONE (UTC)")
-    tables = [table_lines(header, rows)]
-    for count in range(min(len(rows) - 1, SCREEN_HEIGHT), 0, -1):
-        rest = f"... and {counted(len(rows) - count, 'more NodePool')}"
-        tables.append([*table_lines(header, rows[:count]), rest])
-    return tables
+    return row_lines(("POOL", "STATE", *_FORECAST), rows, terminal_width())
 
 
 def attention_order(status: PoolStatusReport) -> tuple[bool, ...]:

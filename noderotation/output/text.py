@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from itertools import groupby, islice
 from typing import Final
 
+from noderotation.console import printable
 from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.plan.demand import WindowDemand
 from noderotation.forecast.model.plan.plan import Plan, PoolPlan
@@ -15,7 +16,7 @@ from noderotation.forecast.wording import counted, local, roughly
 from noderotation.output import closing, failed_nodes, words
 from noderotation.output.comparison import comparison_lines, cost_sentence
 from noderotation.output.harms import harms_of
-from noderotation.output.layout import printable, table_lines
+from noderotation.output.layout import table_lines
 from noderotation.output.pod_risks import risk_blocks
 from noderotation.output.protection import gap_sentences
 

@@ -12,7 +12,8 @@ from noderotation.forecast.wording import counted
 from noderotation.output import words
 from noderotation.output.answers import parts
 from noderotation.output.comparison import MEASURES, format_measure
-from noderotation.output.layout import GAP, Block, Items, Screen, Table, fit_to_screen, screen_lines
+from noderotation.output.layout import GAP, Block, Items, Screen, Table, screen_lines
+from noderotation.output.one_screen import fit_to_screen
 
 _LABELS: Final = {
     "workloadsDownForGood": "Workloads that go down for good",
@@ -137,8 +138,8 @@ class Summary:
 
     def before_text(self, answer: str, *, complete: bool) -> str:
         """Like :meth:`around`, for an answer that is already laid out."""
-        blocks = self._blocks() if complete else fit_to_screen(self._blocks())
-        lines = screen_lines(blocks, Screen(unlimited=complete))
+        screen = Screen(unlimited=complete)
+        lines = screen_lines(fit_to_screen(self._blocks(), screen), screen)
         if complete or not self.doubts:
             lines += ["", self.transition, answer]
         if complete:

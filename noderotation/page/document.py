@@ -11,6 +11,7 @@ from typing import Final
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
+from noderotation.console import printable
 from noderotation.forecast import drift_outlook
 from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
@@ -22,7 +23,7 @@ from noderotation.output import failed_nodes, words
 from noderotation.output.answers.parts import drift_headline, next_image_hint
 from noderotation.output.comparison import measure_rows
 from noderotation.output.harms import harms_of
-from noderotation.output.layout import Screen, printable
+from noderotation.output.layout import Screen
 from noderotation.output.what_if import Summary
 from noderotation.page import overview
 from noderotation.page.findings import first_few, group_by_cause

@@ -7,16 +7,9 @@ from noderotation.forecast.selection import Selection
 from noderotation.output import failed_nodes
 from noderotation.output.answers import namespace, node, overview, parts, window, workload
 from noderotation.output.json_output import plan_json
-from noderotation.output.layout import (
-    GAP,
-    SCREEN,
-    SCREEN_HEIGHT,
-    Block,
-    Screen,
-    fit_to_screen,
-    screen_lines,
-)
+from noderotation.output.layout import GAP, SCREEN, SCREEN_HEIGHT, Block, Screen, screen_lines
 from noderotation.output.markdown import markdown_text
+from noderotation.output.one_screen import fit_to_screen
 from noderotation.output.what_if import Summary, what_if_fields, without_change_notes
 
 

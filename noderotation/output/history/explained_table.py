@@ -1,4 +1,4 @@
-"""Group the rows of a table under their explanations, and choose the rows that fit on the screen."""
+"""Group the rows of a table under their explanations."""
 
 import re
 from collections import defaultdict
@@ -8,7 +8,8 @@ from functools import partial
 from typing import Final
 
 from noderotation.forecast.wording import counted
-from noderotation.output.layout import SCREEN_HEIGHT, Screen
+from noderotation.output.layout import SCREEN_HEIGHT, Screen, Table
+from noderotation.output.one_screen import Part
 
 _INDENT: Final = "  "
 _NAME_OR_NUMBER: Final = re.compile(r"\S*[-/\d]\S*")
@@ -24,42 +25,40 @@ class Entry:
     cells: Sequence[str]
 
 
-def explained_table(
-    screen: Screen,
-    header: Sequence[str],
-    entries: Sequence[Entry],
-    optional: Sequence[str],
-    room: int | None,
-) -> tuple[list[str], int]:
-    """Return a table whose rows are grouped under their explanations, and the number of rows shown.
+def record_lines(table: Table, screen: Screen, indent: str = "") -> list[list[str]]:
+    """Return the lines of each row, with a dash in each empty cell."""
+    rows = [[cell or "-" for cell in row] for row in table.rows]
+    return table._replace(rows=rows).narrowed(screen, indent).lines(screen, indent)
 
-    If ``room`` is short, similar explanations are merged, and each group shows only its first rows.
+
+def room_beside(parts: Sequence[Part], screen: Screen) -> int | None:
+    """Return how many lines the parts that are always shown leave for a table, or None for no limit."""
+    if screen.unlimited:
+        return None
+    # The table also needs an empty line above it, and one that says how to see more.
+    return SCREEN_HEIGHT - 2 - sum(screen.height(part.forms[0]) for part in parts if not part.rank)
+
+
+def explained_table(
+    screen: Screen, columns: Table, entries: Sequence[Entry], room: int | None
+) -> list[Part]:
+    """Return the entries as the rows of the empty table ``columns``, grouped under their explanations.
+
+    If ``room`` is short, similar explanations are merged.
     """
-    title, *rows = screen.table(header, (entry.cells for entry in entries), optional, _INDENT)
-    free = None if room is None else room - screen.height([title])
-    groups = _group(screen, entries, rows, free)
-    shown = [len(lines) if free is None else 0 for _, lines in groups]
-    # The groups take turns, so that a rare explanation is not pushed out by a common one.
-    for turn in range(SCREEN_HEIGHT):
-        for index, (heading, lines) in enumerate(groups[:SCREEN_HEIGHT]):
-            if free is not None and shown[index] == turn < len(lines):
-                needed = screen.height([lines[turn], *([] if turn else heading)])
-                if needed <= free:
-                    free, shown[index] = free - needed, turn + 1
-    body = [
-        line
-        for (heading, lines), count in zip(groups, shown, strict=True)
-        for line in (heading + lines[:count] if count else ())
-    ]
-    # Above an explanation, the header would be far from its first row.
-    first = next((top for (top, _), count in zip(groups, shown, strict=True) if count), ())
-    body.insert(len(first), title)
-    return body, sum(shown)
+    table = columns._replace(rows=[entry.cells for entry in entries])
+    parts = []
+    for heading, rows in _group(screen, entries, record_lines(table, screen, _INDENT), room):
+        # The groups take turns, so that a rare explanation is not pushed out by a common one.
+        for turn, row in enumerate(rows if room is None else rows[:SCREEN_HEIGHT], 1):
+            lines = [*heading, *row] if turn == 1 else row
+            parts.append(Part(turn, [lines], noun=f"more {table.noun}"))
+    return parts
 
 
 def _group(
-    screen: Screen, entries: Sequence[Entry], rows: Sequence[str], room: int | None
-) -> list[tuple[list[str], list[str]]]:
+    screen: Screen, entries: Sequence[Entry], rows: Sequence[list[str]], room: int | None
+) -> list[tuple[list[str], list[list[str]]]]:
     """Return the heading and the rows of each group, in the finest grouping that fits."""
     # Each level has a key for the details, and the most lines that a heading may take.
     levels: tuple[tuple[Callable[[str], str], int], ...] = (
@@ -70,8 +69,8 @@ def _group(
     )
     kinds = {(entry.noun, entry.summary) for entry in entries}
     # A row matters more than the details of another row's explanation, unless some rows must go anyway.
-    has_room_for_all = room is not None and screen.height(rows) + 2 * len(kinds) <= room
-    groups: list[tuple[list[str], list[str]]] = []
+    has_room_for_all = room is not None and sum(map(len, rows)) + 2 * len(kinds) <= room
+    groups: list[tuple[list[str], list[list[str]]]] = []
     for key, most in levels:
         members = defaultdict(list)
         for index, entry in enumerate(entries):
@@ -86,8 +85,8 @@ def _group(
             for name, (top, _) in zip(members, groups, strict=False)
             if name[1] and top[-1].endswith(" ...")
         ]
-        needed = (lines if has_room_for_all else lines[:1] for _, lines in groups)
-        height = sum(map(screen.height, (*needed, *(top for top, _ in groups))))
+        needed = (row for _, own in groups for row in (own if has_room_for_all else own[:1]))
+        height = sum(map(len, (*needed, *(top for top, _ in groups))))
         if room is None or (height <= room and len(cut) == len(set(cut))):
             break
     return groups

@@ -17,9 +17,15 @@ from noderotation.forecast.history.outcomes import describe_counts
 from noderotation.forecast.history.period import format_age
 from noderotation.forecast.history.selection import History
 from noderotation.forecast.history.unknowns import distinct
-from noderotation.forecast.wording import counted, short_node_name
-from noderotation.output.history.explained_table import Entry, explained_table
-from noderotation.output.layout import Screen
+from noderotation.forecast.wording import short_node_name
+from noderotation.output.history.explained_table import (
+    Entry,
+    explained_table,
+    record_lines,
+    room_beside,
+)
+from noderotation.output.layout import SCREEN_HEIGHT, Screen, Table
+from noderotation.output.one_screen import Part, bullets, one_screen
 
 _PROBLEMS: Final = {
     Outcome.EXPIRED: "expired node",
@@ -28,10 +34,12 @@ _PROBLEMS: Final = {
 }
 _REASONS: Final = {UNUSED_SUCCESSOR: "unused successor", NODEPOOL_DELETED: "with its NodePool"}
 """Words for those reasons of a deletion that neither Karpenter nor a policy has a name for."""
-_PROBLEM_HEADER: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "AFTERWARDS")
-_HEADER: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "OUTCOME", "TOOK", "REASON")
-_ROOM_FOR_GAPS: Final = 3
-_ROOM_FOR_INCIDENTS: Final = 7
+_NODE_COLUMNS: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE")
+_PROBLEM_TABLE: Final = Table(
+    "record", (*_NODE_COLUMNS, "AFTERWARDS"), (), spare=("NODEPOOL", "NODE")
+)
+_HEADER: Final = (*_NODE_COLUMNS, "OUTCOME", "TOOK", "REASON")
+_MORE: Final = "Add --node NAME for the details of a node, or --since 7d for a longer period."
 
 
 def history_text(history: History, screen: Screen) -> str:
@@ -39,8 +47,9 @@ def history_text(history: History, screen: Screen) -> str:
     head = [line for text in _summary(history) for line in screen.wrap(text, most=2)]
     if screen.unlimited:
         head += (line for text in _statistics(history) for line in screen.wrap(text))
-    head += incident_lines(history, screen)
-    tail = _gap_lines(history, screen, _ROOM_FOR_GAPS)
+    top = [Part(0, [head]), *incident_parts(history, screen)]
+    tail = [Part(0, [[_MORE]])] if history.records and not screen.unlimited else []
+    tail += _gap_parts(history, screen)
     newest_first = history.records[::-1]
     others = [record for record in newest_first if record.outcome not in _PROBLEMS]
     entries = [
@@ -49,33 +58,23 @@ def history_text(history: History, screen: Screen) -> str:
         for record in newest_first
         if record.outcome is outcome
     ]
-    # The last two lines say how to see more.
-    room = screen.room_after(head, tail, ["", ""])
-    body, shown = list[str](), 0
-    if entries:
-        free = room and room - 1
-        lines, shown = explained_table(screen, _PROBLEM_HEADER, entries, ("NODEPOOL", "NODE"), free)
-        body += ["", *lines]
-    rows = (_cells(record, history) for record in others[:room])
-    lines = screen.table(_HEADER, rows, ("NODEPOOL", "TOOK", "NODE"))
-    while room is not None and lines and screen.height([*body, "", *lines]) > room:
-        lines.pop()
-    if lines[1:]:
-        body, shown = [*body, "", *lines], shown + len(lines) - 1
-    if left := len(history.records) - shown:
-        body.append(f"... and {counted(left, 'more record')}. Add --all to see them.")
-    if history.records and not screen.unlimited:
-        body.append("Add --node NAME for the details of a node, or --since 7d for a longer period.")
-    # The gaps get the lines that the records have left.
-    spare = screen.room_after(head, body, tail) or 0
-    return "\n".join([*head, *body, *_gap_lines(history, screen, _ROOM_FOR_GAPS + spare)])
+    problems = explained_table(screen, _PROBLEM_TABLE, entries, room_beside([*top, *tail], screen))
+    rows = [_cells(each, history) for each in others[: None if screen.unlimited else SCREEN_HEIGHT]]
+    table = Table("record", _HEADER, rows, spare=("NODEPOOL", "TOOK", "NODE"))
+    # What went well gets only the lines that everything else has left.
+    rest = [Part(SCREEN_HEIGHT, [row], noun="more record") for row in record_lines(table, screen)]
+    topics = [topic for topic in (top, problems, rest) if topic]
+    topics[-1] += tail
+    return "\n".join(one_screen(topics, screen, totals={"more record": len(history.records)}))
 
 
-def incident_lines(history: History, screen: Screen) -> list[str]:
+def incident_parts(history: History, screen: Screen) -> list[Part]:
     """Return the lines about failed verifications, halts and resumes, newest first."""
-    texts = [each.describe(history.period) for each in reversed(history.incidents)]
-    room = None if screen.unlimited else _ROOM_FOR_INCIDENTS
-    return [*summarize_incidents(history.incidents), *screen.bullets(texts, room)]
+    texts = (each.describe(history.period) for each in reversed(history.incidents))
+    return [
+        Part(0, [list(summarize_incidents(history.incidents))]),
+        *bullets("incident", texts, screen),
+    ]
 
 
 def _summary(history: History) -> Iterator[str]:
@@ -125,7 +124,7 @@ def _statistics(history: History) -> Iterator[str]:
         yield f"Rotated by NodePool: {', '.join(f'{name} {n:,}' for name, n in pools.most_common())}."
 
 
-def _gap_lines(history: History, screen: Screen, room: int) -> list[str]:
+def _gap_parts(history: History, screen: Screen) -> list[Part]:
     """Return the lines about the gaps in the period, followed by the notes."""
     # If nothing was recorded, the reader needs to know that noderotation may have been down.
     is_empty = not any(
@@ -134,11 +133,8 @@ def _gap_lines(history: History, screen: Screen, room: int) -> list[str]:
     everything = screen.unlimited or is_empty
     unknowns = (each for each in distinct(history.unknowns) if not each.is_write_delay)
     gaps = [each.message for each in unknowns if everything or not each.routine]
-    lines = screen.bullets(gaps, None if screen.unlimited else room)
-    return [
-        *(["Gaps in the history:", *lines] if gaps else []),
-        *screen.notes(history.notes, most=2),
-    ]
+    heading = Part(0, [["Gaps in the history:"] if gaps else []])
+    return [heading, *bullets("gap", gaps, screen), Part(0, [screen.notes(history.notes, most=2)])]
 
 
 def _problem(record: RotationRecord, history: History) -> Entry:

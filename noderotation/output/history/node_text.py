@@ -11,21 +11,22 @@ from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeA
 from noderotation.forecast.history.period import Period
 from noderotation.forecast.history.selection import History
 from noderotation.forecast.history.unknowns import ATTEMPT_NOT_RECORDED
-from noderotation.forecast.wording import counted, local
-from noderotation.output.history.history_text import incident_lines
+from noderotation.forecast.wording import local
+from noderotation.output.history.history_text import incident_parts
 from noderotation.output.layout import Screen
+from noderotation.output.one_screen import Part, one_screen
 
 _LABEL_WIDTH: Final = 13
 
 
 def node_text(history: History, screen: Screen) -> str:
     """Return the facts and the records of each node that has the name that the user asked for."""
-    notes = [*incident_lines(history, screen), *screen.notes(history.notes)]
-    blocks = ["\n".join(_node_lines(age, history, screen, notes)) for age in history.nodes]
-    return "\n".join(["\n\n".join(blocks), *notes])
+    topics = [_node_parts(age, history, screen) for age in history.nodes] or [[]]
+    topics[-1] += [*incident_parts(history, screen), Part(0, [screen.notes(history.notes)])]
+    return "\n".join(one_screen(topics, screen))
 
 
-def _node_lines(age: NodeAge, history: History, screen: Screen, notes: list[str]) -> list[str]:
+def _node_parts(age: NodeAge, history: History, screen: Screen) -> list[Part]:
     node, period = age.node, history.period
     states = {
         RUNNING: f"is running, and is {age.age_text} old",
@@ -42,17 +43,15 @@ def _node_lines(age: NodeAge, history: History, screen: Screen, notes: list[str]
     ]
     if not blocks:
         why = "" if age.governed else " No RotationPolicy selects the NodePool."
-        return [*head, "", f"The node has no {'matching ' * bool(own)}records.{why}"]
+        return [Part(0, [[*head, "", f"The node has no {'matching ' * bool(own)}records.{why}"]])]
     if any(
         each.code == ATTEMPT_NOT_RECORDED and node.node_claim in each.objects
         for each in history.unknowns
     ):
         head.append("An earlier attempt has no record.")
-    cut: list[str] = []
-    while len(blocks) > 1 and (screen.room_after(head, cut, notes, *blocks) or 0) < 0:
-        blocks.pop(0)
-        cut = [f"Add --all to see {counted(len(records) - len(blocks), 'earlier record')}."]
-    return [*head, *cut, *(line for block in blocks for line in block)]
+    # The latest record is always shown, and the earliest is the first to be left out.
+    parts = (Part(len(blocks) - n, [b], noun="earlier record") for n, b in enumerate(blocks, 1))
+    return [Part(0, [head]), *parts]
 
 
 def _facts(age: NodeAge, history: History) -> Iterator[tuple[str, str]]:

@@ -4,10 +4,10 @@ from collections import defaultdict
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
+from noderotation.console import printable
 from noderotation.forecast.history.age_report import AgeReport, Row
 from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING
 from noderotation.output.history.report_text import unknown_sections
-from noderotation.output.layout import printable
 
 
 def report_html(report: AgeReport) -> str:

@@ -1,14 +1,21 @@
 """Format the output of ``noderotation report`` for a terminal."""
 
 from collections.abc import Iterator, Sequence
+from itertools import chain
 from typing import Final
 
 from noderotation.forecast.history.age_report import AgeReport, Row
 from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
 from noderotation.forecast.history.unknowns import Unknown, distinct
 from noderotation.forecast.wording import counted, short_node_name
-from noderotation.output.history.explained_table import Entry, explained_table
-from noderotation.output.layout import Screen
+from noderotation.output.history.explained_table import (
+    Entry,
+    explained_table,
+    record_lines,
+    room_beside,
+)
+from noderotation.output.layout import SCREEN_HEIGHT, Screen, Table
+from noderotation.output.one_screen import Part, bullets, one_screen
 
 _HEADER: Final = ("NODECLAIM", "NODE", "NODEPOOL", "AGE", "STATE", "DELETED")
 _OPTIONAL: Final = ("NODEPOOL", "DELETED", "NODE", "IMAGE")
@@ -25,15 +32,22 @@ def report_text(report: AgeReport, screen: Screen) -> str:
     tail = screen.notes(report.notes, most=2)
     if report.images:
         tail[:0] = screen.wrap(report.images.next_step)
-    room = screen.room_after(head, tail)
-    # The nodes over the limit get most of the screen, and the gaps get back what those nodes leave free.
-    unknowns = _unknown_lines(report, screen, room and (room // 3 if report.findings else room - 4))
-    room = screen.room_after(head, unknowns, tail)
-    findings = _finding_lines(report, screen, room)
-    if report.findings:
-        unknowns = _unknown_lines(report, screen, screen.room_after(head, findings, tail))
-    others = _other_lines(report, screen, screen.room_after(head, findings, unknowns, tail))
-    return "\n".join([*head, *findings, *unknowns, *others, *tail])
+    top, end = Part(0, [head]), Part(0, [tail])
+    gaps = [
+        [Part(0, [[f"{heading}:"]]), *bullets("gap", (each.message for each in unknowns), screen)]
+        for heading, unknowns in unknown_sections(report, everything=screen.unlimited)
+    ]
+    entries = [
+        Entry("node", row.cause.summary, row.cause.detail, _cells(row, report))
+        for row in report.findings
+        if row.cause is not None
+    ]
+    columns = Table("node", _header(report), (), spare=_OPTIONAL)
+    room = room_beside([top, end, *chain.from_iterable(gaps)], screen)
+    findings = explained_table(screen, columns, entries, room and room - len(gaps))
+    topics = [each for each in ([top], findings, *gaps, _other_parts(report, screen)) if each]
+    topics[-1].append(end)
+    return "\n".join(one_screen(topics, screen, totals={"more node": len(entries)}))
 
 
 def unknown_sections(
@@ -53,53 +67,20 @@ def unknown_sections(
         yield f"Gaps in the history{remark}", distinct(harmless)
 
 
-def _unknown_lines(report: AgeReport, screen: Screen, room: int | None) -> list[str]:
-    lines: list[str] = []
-    sections = list(unknown_sections(report, everything=screen.unlimited))
-    for heading, unknowns in sections:
-        free = None if room is None else room - len(lines) - 2
-        if lines and free is not None and free < 3:  # noqa: PLR2004 - one item, and the count of the rest
-            lines.append(f"Add --all to see {counted(len(unknowns), 'more gap')} in the history.")
-        else:
-            lines += ["", f"{heading}:", *screen.bullets([each.message for each in unknowns], free)]
-    return lines
-
-
-def _finding_lines(report: AgeReport, screen: Screen, room: int | None) -> list[str]:
-    entries = [
-        Entry("node", row.cause.summary, row.cause.detail, _cells(row, report))
-        for row in report.findings
-        if row.cause is not None
-    ]
-    if not entries:
-        return []
-    lines, shown = explained_table(screen, _header(report), entries, _OPTIONAL, room and room - 2)
-    if shown < len(entries):
-        lines.append(
-            f"... and {counted(len(entries) - shown, 'more node')}. Add --all to see them."
-        )
-    return ["", *lines]
-
-
-def _other_lines(report: AgeReport, screen: Screen, room: int | None) -> list[str]:
+def _other_parts(report: AgeReport, screen: Screen) -> list[Part]:
     """Return the nodes within the limit if all were asked for, or the oldest nodes if there is no limit."""
     rows = [row for row in report.rows if row.verdict in {None, Verdict.WITHIN}]
-    if not rows or (room is not None and report.findings):
+    if not rows or (report.findings and not screen.unlimited):
         return []
-    if room is not None:
-        rows = rows[: max(min(_OLDEST_SHOWN, room - 3), 0) if report.verdict is None else 0]
-    lines = (
-        screen.table(_header(report), (_cells(row, report) for row in rows), _OPTIONAL)
-        if rows
-        else []
-    )
-    if room is not None and len(rows) < len(report.rows):
-        lines.append(f"Add --all to list the {counted(len(report.rows), 'node')}.")
-    return [
-        "",
-        *(["Other nodes:" if report.images else "Within the limit:"] if report.findings else []),
-        *lines,
-    ]
+    if not screen.unlimited:
+        rows = rows[: _OLDEST_SHOWN if report.verdict is None else 0]
+    table = Table("node", _header(report), [_cells(row, report) for row in rows], spare=_OPTIONAL)
+    parts = [Part(SCREEN_HEIGHT, [lines]) for lines in record_lines(table, screen)]
+    if report.findings:
+        parts.insert(0, Part(0, [["Other nodes:" if report.images else "Within the limit:"]]))
+    if not screen.unlimited and len(rows) < len(report.rows):
+        parts.append(Part(0, [[f"Add --all to list the {counted(len(report.rows), 'node')}."]]))
+    return parts
 
 
 def _header(report: AgeReport) -> Sequence[str]:

@@ -7,8 +7,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
-from noderotation.console import plain_value
-from noderotation.output.layout import printable
+from noderotation.console import plain_value, printable
 
 type Cell = str | int | bool | datetime | timedelta | None
 

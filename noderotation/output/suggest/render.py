@@ -10,6 +10,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from noderotation.console import printable
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.nightly import DEFAULT_WINDOW
 from noderotation.forecast.ownership import KUBECTL
@@ -22,7 +23,7 @@ from noderotation.forecast.wording import counted, local, named_pools
 from noderotation.output import failed_nodes
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
 from noderotation.output.comparison import MEASURES, measure_fields, measure_rows
-from noderotation.output.layout import Screen, printable, table_lines
+from noderotation.output.layout import Screen, table_lines
 from noderotation.output.members import finding_fields, node_fields
 from noderotation.output.one_screen import one_screen, paragraph
 from noderotation.output.protection import gap_sentences

@@ -81,7 +81,7 @@ def test_the_rows_shown_and_the_rows_left_out_add_up() -> None:
     night = busy_night()
     lines = run("history", *night).stdout.splitlines()
     shown = sum(" node-of-" in line for line in lines)
-    assert f"... and {210 - shown} more records. Add --all to see them." in lines
+    assert f"Add --all to see {210 - shown} more records." in lines
     assert run("history --all", *night).stdout.count(" node-of-") == 210
 
 
