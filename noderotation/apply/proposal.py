@@ -37,11 +37,6 @@ class Proposal:
         return () if self.waits_for_git else self.own
 
     @property
-    def postponed(self) -> Sequence[Edit]:
-        """The edits that a later run makes."""
-        return self.own if self.waits_for_git else ()
-
-    @property
     def awaited(self) -> list[str]:
         """The policies that should become Ready. The user's own may have an error that stays."""
         rows = self.suggestion.findings

@@ -15,7 +15,7 @@ from noderotation.forecast.parts_off import NO_DRAIN
 from noderotation.forecast.suggest.drafts import Draft
 from noderotation.forecast.suggest.selectors import POLICY_LABEL
 from noderotation.forecast.suggest.suggestion import Suggestion
-from noderotation.forecast.wording import counted, local, named_pools
+from noderotation.forecast.wording import all_named, counted, local, named_pools
 from noderotation.output.compact_yaml import yaml_line
 from noderotation.output.suggest.manifest import manifest_of
 from noderotation.output.words import windows_of, zone_of
@@ -32,9 +32,7 @@ def change_lines(edits: Iterable[Edit]) -> Iterator[str]:
         alike[edit.is_policy and edit.name, edit.manager, tuple(edit.diff())].append(edit)
     for (_, manager, diff), group in alike.items():
         first = group[0]
-        subject = first.title
-        if len(group) > 1:
-            subject = named_pools([edit.name for edit in group], len(group))
+        subject = _subject(group)
         yield ""
         if manager:
             place = "its manifest" if manager == KUBECTL else "Git"
@@ -53,13 +51,15 @@ def change_sentences(suggestion: Suggestion, edits: Sequence[Edit]) -> Iterator[
     alike = defaultdict(list)
     for edit in (edit for edit in edits if edit.before is not None and edit not in labelled):
         alike[edit.is_policy and edit.name, edit.summary()].append(edit)
-    for (_, summary), (first, *others) in alike.items():
-        subject = first.title
-        if others:
-            subject = named_pools([edit.name for edit in (first, *others)], len(others) + 1)
-        yield f"Change {subject}: {summary}."
+    for (_, summary), group in alike.items():
+        yield f"Change {_subject(group)}: {summary}."
     created = {edit.name for edit in edits if edit.before is None}
     yield from _describe_new([each for each in suggestion.drafts if each.policy.name in created])
+
+
+def _subject(edits: Sequence[Edit]) -> str:
+    """Return the objects of edits with the same change. Only NodePools share a change."""
+    return all_named(edits[0].kind, [edit.name for edit in edits])
 
 
 def _only_selects_a_policy(edit: Edit) -> bool:
@@ -100,10 +100,6 @@ def effect_lines(proposal: Proposal) -> Iterator[str]:
     if not suggestion.cluster.fleet.graceful_drain:
         yield NO_DRAIN.sentence
     yield from git_lines(proposal)
-    yield from _window_lines(suggestion)
-
-
-def _window_lines(suggestion: Suggestion) -> Iterator[str]:
     policies = [draft.policy for draft in suggestion.drafts]
     if any(open_occurrence(policy.windows, suggestion.now) for policy in policies):
         yield "A maintenance window is open now, so rotations can start at once."
@@ -120,9 +116,9 @@ def git_lines(proposal: Proposal) -> Iterator[str]:
     if not proposal.for_git:
         return
     yield f"Left for you to change in Git: {_titles(proposal.for_git)}."
-    if proposal.postponed:
+    if proposal.waits_for_git and proposal.own:
         yield (
-            f"Nothing was changed, because it is not safe to write {_titles(proposal.postponed)} before"
+            f"Nothing was changed, because it is not safe to write {_titles(proposal.own)} before"
             " that. Run this command again as soon as your change is in the cluster."
         )
 
