@@ -4,7 +4,7 @@ import click
 
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.console import print_caveat, print_result, print_text
-from noderotation.flags.shared import input_flags
+from noderotation.flags.shared import all_flag, input_flags
 from noderotation.forecast.check_report import build_check_report
 from noderotation.forecast.inputs import pools_lacking_claims
 from noderotation.inputs.check_inputs import read_inputs
@@ -23,7 +23,7 @@ from noderotation.output.layout import Screen
     is_flag=True,
     help="Exit with status 1 also for warnings and notes, not just for problems that block rotations.",
 )
-@click.option("--all", "everything", is_flag=True, help="Print everything, instead of one screen.")
+@all_flag("Print everything, instead of one screen.")
 def command(*, source: Source, strict: bool, everything: bool, output: str) -> None:
     """Check whether the maintenance windows leave enough time to rotate every node before it expires.
 

@@ -30,7 +30,7 @@ from hooks.rotation.state.records import to_annotation
 from noderotation.console import InputError, print_result, print_text, printable
 from noderotation.flags.pool_choice import change_pools, pool_choice_flags, require_pool_choice
 from noderotation.flags.request import deadline_flag, parse_created_before, parse_deadline
-from noderotation.flags.shared import cluster_flags, grouped
+from noderotation.flags.shared import all_flag, cluster_flags, grouped
 from noderotation.flags.values import duration_flag, zone_flag
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Assumptions
@@ -149,7 +149,7 @@ def _parse_wish(
     is_flag=True,
     help="Cancel all earlier requests for the NodePool, for all NodePools, or for the NodeClaim.",
 )
-@click.option("--all", "complete", is_flag=True, help="Print everything, instead of one screen.")
+@all_flag("Print everything, instead of one screen.", "complete")
 @cluster_flags
 @grouped("wish", _parse_wish)
 @grouped("now", _parse_now)

@@ -15,7 +15,7 @@ from noderotation.apply.procedure import Dialogue, apply_suggestion
 from noderotation.console import printable, to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
-from noderotation.flags.shared import grouped, output_flag, source_flags
+from noderotation.flags.shared import all_flag, grouped, output_flag, source_flags
 from noderotation.flags.values import SECOND, duration_flag, parse_zone
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.set_up_notes import unused_policies
@@ -91,11 +91,8 @@ from noderotation.progress import progress_reporter
     is_flag=True,
     help="With --apply, ask nothing. A new policy then needs --timezone.",
 )
-@click.option(
-    "--all",
-    "everything",
-    is_flag=True,
-    help="Print the whole summary in a terminal too. With --apply, also print the manifests and each check.",
+@all_flag(
+    "Print the whole summary in a terminal too. With --apply, also print the manifests and each check."
 )
 @source_flags
 @grouped("request", Request)

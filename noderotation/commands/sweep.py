@@ -18,7 +18,7 @@ from noderotation.apply.texts import change_lines
 from noderotation.apply.unblock import Unblocked, faulty_drain_warnings, find_blocked, unblock_drift
 from noderotation.console import print_note, print_text, print_verbatim, to_json
 from noderotation.doctor.report import EXIT_INCOMPLETE
-from noderotation.flags.shared import cluster_flags, grouped
+from noderotation.flags.shared import all_flag, cluster_flags, grouped
 from noderotation.forecast.wording import counted, named_pools
 from noderotation.inputs.access import Access
 from noderotation.output.layout import SCREEN_HEIGHT
@@ -68,9 +68,7 @@ class _Request:
     is_flag=True,
     help="Do not ask, even if Karpenter would then drain working nodes onto a faulty image.",
 )
-@click.option(
-    "--all", "everything", is_flag=True, help="Print every change, instead of one screen."
-)
+@all_flag("Print every change, instead of one screen.")
 @grouped("request", _Request)
 @cluster_flags
 def command(*, request: _Request, namespace: str, access: Access, output: str) -> None:

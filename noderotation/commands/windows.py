@@ -23,7 +23,7 @@ from hooks.rotation.policy.windows import (
 )
 from hooks.rotation.policy.zones import load_zone
 from noderotation.console import print_note, print_result, print_text, printable
-from noderotation.flags.shared import input_flags
+from noderotation.flags.shared import all_flag, input_flags
 from noderotation.flags.values import duration_flag
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
@@ -46,9 +46,7 @@ _MINUTE: Final = timedelta(minutes=1)
     problem="The duration must be greater than zero and at most ten years.",
     help="How far ahead to list windows. The default is 30d, or as many as fit on one screen.",
 )
-@click.option(
-    "--all", "everything", is_flag=True, help="Print every window, instead of one screen."
-)
+@all_flag("Print every window, instead of one screen.")
 def command(*, source: Source, ahead: timedelta | None, everything: bool, output: str) -> None:
     """Show when the maintenance windows of each RotationPolicy are open."""
     screen = Screen(unlimited=everything or ahead is not None)

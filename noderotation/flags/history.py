@@ -11,7 +11,7 @@ import click
 from hooks.protocol.manifests.suggestions import closest_names
 from hooks.rotation.model.durations import ZERO, parse_flag_duration
 from hooks.rotation.policy.zones import load_zone
-from noderotation.flags.shared import Flags, combined, grouped, source_flags
+from noderotation.flags.shared import Flags, all_flag, combined, grouped, source_flags
 from noderotation.flags.values import zone_flag
 from noderotation.forecast.history.archive import Archive
 from noderotation.forecast.history.period import EPOCH, Period
@@ -90,9 +90,7 @@ def history_flags(since_default: str) -> Flags:
         click.option(
             "--pool", "pools", metavar="NAME", multiple=True, help="Only this NodePool. Repeatable."
         ),
-        click.option(
-            "--all", "everything", is_flag=True, help="Print every row, instead of one screen."
-        ),
+        all_flag("Print every row, instead of one screen."),
         source_flags,
         grouped("scope", _parse_scope),
     )

@@ -5,7 +5,7 @@ from typing import Final
 
 import click
 
-from noderotation.flags.shared import combined, grouped
+from noderotation.flags.shared import Flags, all_flag, combined, grouped
 from noderotation.forecast.selection import Question
 
 
@@ -18,37 +18,30 @@ def _only_once(_: click.Context, _flag: click.Parameter, values: Sequence[str]) 
     return values[0] if values else None
 
 
+def _name_flag(*names: str, description: str, metavar: str = "NAME") -> Flags:
+    return click.option(
+        *names, metavar=metavar, multiple=True, callback=_only_once, help=description
+    )
+
+
 question_flags: Final = combined(
-    *(
-        click.option(flag, metavar=metavar, multiple=True, callback=_only_once, help=text)
-        for flag, metavar, text in (
-            ("--pool", "NAME", "Show only what happens in this NodePool."),
-            ("--node", "NAME", "Show only what happens to this Node or NodeClaim, and why."),
-            (
-                "--workload",
-                "NAMESPACE/NAME",
-                "Show only when the Pods of this workload move, and whether the workload is down.",
-            ),
-        )
+    _name_flag("--pool", description="Show only what happens in this NodePool."),
+    _name_flag("--node", description="Show only what happens to this Node or NodeClaim, and why."),
+    _name_flag(
+        "--workload",
+        metavar="NAMESPACE/NAME",
+        description="Show only when the Pods of this workload move, and whether the workload is down.",
     ),
-    click.option(
+    _name_flag(
         "-n",
         "--namespace",
-        metavar="NAME",
-        multiple=True,
-        callback=_only_once,
-        help="List what the workloads of this namespace must change to survive a drain.",
+        description="List what the workloads of this namespace must change to survive a drain.",
     ),
     click.option(
         "--next-window",
         is_flag=True,
         help="Show only what happens until the end of each NodePool's open or next maintenance window.",
     ),
-    click.option(
-        "--all",
-        "complete",
-        is_flag=True,
-        help="Show every node, window and finding, instead of one screen.",
-    ),
+    all_flag("Show every node, window and finding, instead of one screen.", "complete"),
     grouped("question", Question),
 )

@@ -67,6 +67,11 @@ def output_flag(*formats: str, description: str = "The output format.") -> Flags
     )
 
 
+def all_flag(description: str, name: str = "everything") -> Flags:
+    """Return a decorator that adds ``--all``, with which an answer is not cut to one screen."""
+    return click.option("--all", name, is_flag=True, help=description)
+
+
 def _with_arguments(files: tuple[str, ...], more: tuple[str, ...] = ()) -> tuple[str, ...]:
     return *files, *more
 
