@@ -111,7 +111,9 @@ def command(
         needs_plan = not (answer and is_about_request and output == "text") or snapshot.proposal
         reports = None
         if needs_plan:
-            reports = build_reports(snapshot, now, assumed, partial(_show_share, progress))
+            reports = build_reports(
+                snapshot, now, assumed, lambda share: progress(f"Simulating rotations: {share:.0%}")
+            )
     if answer and is_about_request:
         raise click.exceptions.Exit(
             _print_request(answer, reports, earlier, output, complete=complete)
@@ -229,10 +231,6 @@ def _exit_status(report: Report, selection: Selection) -> int:
     if any(node.first_expiry < until for node in report.plan.failed):
         return CANNOT_TELL
     return 0
-
-
-def _show_share(progress: Callable[[str], None], fraction: float) -> None:
-    progress(f"Simulating rotations: {fraction:.0%}")
 
 
 def _with_preview_note(report: Report, answer: Answer, output: str) -> Report:

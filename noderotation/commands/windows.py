@@ -24,7 +24,7 @@ from hooks.rotation.policy.windows import (
 from hooks.rotation.policy.zones import load_zone
 from noderotation.console import print_note, print_result, print_text, printable
 from noderotation.flags.shared import all_flag, input_flags
-from noderotation.flags.values import duration_flag
+from noderotation.flags.values import SECOND, duration_flag
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
@@ -32,7 +32,6 @@ from noderotation.output.layout import SCREEN_HEIGHT, Screen
 from noderotation.output.one_screen import SEE_ALL, Part, one_screen, paragraph
 
 _DEFAULT_LOOKAHEAD: Final = timedelta(days=30)
-_SECOND: Final = timedelta(seconds=1)
 _MINUTE: Final = timedelta(minutes=1)
 
 
@@ -176,7 +175,7 @@ def _format_time(policy: Policy, at: datetime, now: datetime) -> str:
     """
     local = at.astimezone(load_zone(policy.windows[0].timezone))
     # Show seconds only if less than a minute remains.
-    unit = _MINUTE if at - now >= _MINUTE else _SECOND
+    unit = _MINUTE if at - now >= _MINUTE else SECOND
     wait = format_human_duration((at - now) // unit * unit)
     return f"{local:%a %Y-%m-%d %H:%M} {policy.windows[0].timezone} (in {wait})"
 
@@ -188,24 +187,24 @@ def _format_occurrence(policy: Policy, occurrence: Occurrence) -> str:
     starts no rotations).
     """
     zones = dict.fromkeys(window.timezone for window in policy.windows)
-    spans = [f"{_format_time_range(occurrence, name)} {name}" for name in zones if name != "UTC"]
-    spans.append(f"{_format_time_range(occurrence, 'UTC')} UTC")
+    spans = [_format_time_range(occurrence, name) for name in zones if name != "UTC"]
+    line = "  " + "  =  ".join((*spans, _format_time_range(occurrence, "UTC")))
     overlapping = [
         exclusion
         for exclusion in merge_exclusions(policy.exclusions)
         if exclusion.start < occurrence.end and exclusion.end > occurrence.start
     ]
     if not overlapping:
-        return "  " + "  =  ".join(spans)
+        return line
     fully_excluded = any(
         exclusion.start <= occurrence.start and occurrence.end <= exclusion.end
         for exclusion in overlapping
     )
-    return "  " + "  =  ".join(spans) + ("  EXCLUDED" if fully_excluded else "  partly excluded")
+    return line + ("  EXCLUDED" if fully_excluded else "  partly excluded")
 
 
 def _format_time_range(occurrence: Occurrence, zone_name: str) -> str:
     tz = UTC if zone_name == "UTC" else load_zone(zone_name)
     start, end = occurrence.start.astimezone(tz), occurrence.end.astimezone(tz)
     until = f"{end:%H:%M}" if start.date() == end.date() else f"{end:%a %Y-%m-%d %H:%M}"
-    return f"{start:%a %Y-%m-%d %H:%M}-{until}"
+    return f"{start:%a %Y-%m-%d %H:%M}-{until} {zone_name}"
