@@ -2,10 +2,9 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from datetime import timedelta
 from itertools import groupby
-from typing import Final, override
+from typing import Final, NamedTuple
 
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
@@ -52,17 +51,12 @@ _NO_ROTATION: Final = frozenset(
 _SEE_WARNINGS: Final = "See the warnings below."
 
 
-@dataclass(frozen=True, slots=True)
-class _Verdict:
+class _Verdict(NamedTuple):
     """Whether a NodePool's windows are sufficient."""
 
     text: str
     pointer: str = ""
     """Where the long report explains the verdict. The short report has its findings above instead."""
-
-    @override
-    def __str__(self) -> str:
-        return f"{self.text} {self.pointer}" if self.pointer else self.text
 
 
 def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
@@ -117,7 +111,8 @@ def as_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) -> str
     for entry in report.figures:
         codes = {row.finding.code for row in report.rows if row.pool == entry.pool}
         policy = f'RotationPolicy "{entry.policy}", with the strategy {entry.strategy}'
-        sentences = (str(_judge_windows(entry, codes)), *_describe_schedule(entry, codes))
+        verdict = " ".join(_judge_windows(entry, codes)).rstrip()
+        sentences = (verdict, *_describe_schedule(entry, codes))
         alike[policy, sentences].append(entry.pool)
     blocks = [_nodepool_lines(pools, *key, report.rows) for key, pools in alike.items()]
     governed_pools = {entry.pool for entry in report.figures}

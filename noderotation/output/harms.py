@@ -229,9 +229,8 @@ def _pod_warnings(report: Report, pods: Collection[str] | None = None) -> Iterat
 
 
 def _risk_advice(report: Report, risk: pod_risks.PodRisk) -> str:
-    advice = risk.advice
     pool = report.fleet.node_pools.get(risk.claim.pool)
-    return advice if pool is None else with_template_warning(advice, pool)
+    return risk.advice if pool is None else with_template_warning(risk.advice, pool)
 
 
 def _warnings(report: Report) -> Iterator[Harm]:

@@ -12,7 +12,6 @@ from noderotation.forecast.model.engine.active_rotations import ActiveRotation
 from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.engine.simulated_node import Attempt
 from noderotation.forecast.model.plan.move_status import PoolWait, describe_expiry, describe_problem
-from noderotation.forecast.model.plan.plan import PoolPlan
 from noderotation.forecast.model.status.pool_status import PoolStatusReport, RotationProgress
 from noderotation.forecast.wording import counted, roughly
 
@@ -162,21 +161,3 @@ def attempt_fields(attempt: Attempt) -> dict[str, object]:
     if move is None:
         return {}
     return {"move": {"start": move.start, "end": move.end, "pods": len(move.pods)}}
-
-
-def move_phrase(attempt: Attempt) -> Iterator[str]:
-    """Yield a phrase with the length of a planned rotation's move, if the rotation has one."""
-    if attempt.move is not None:
-        yield f"with a move of {roughly(attempt.move.duration)}"
-
-
-def plan_assumption(pool: PoolPlan) -> str:
-    """Return a sentence about the NodePool's longest planned move, with a space before it, or ""."""
-    moves = [each.move for life in pool.lives for each in life.attempts if each.move]
-    if not moves:
-        return ""
-    longest = roughly(max(each.duration for each in moves))
-    return (
-        f" Going by the Pods' last start times, a move takes up to {longest}, which counts towards the"
-        " time to drain a node."
-    )

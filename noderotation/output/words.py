@@ -178,7 +178,10 @@ def _why_it_stays(life: SimulatedNode) -> str:
 
 
 def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo) -> str:
-    parts = [_TRIGGER_PHRASES[life.trigger], *_closing_phrase(rotation.closed, time_zone)]
+    parts = [_TRIGGER_PHRASES[life.trigger]]
+    if rotation.closed is not None:
+        closed = local(rotation.closed, time_zone, "%a %d %b %H:%M %Z")
+        parts.append(f"taking no new Pods from {closed}")
     if life.deadline is not None and life.deadline > rotation.start:
         parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
     if life.is_rotated_early:
@@ -189,7 +192,8 @@ def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo
         parts.append(f"after maxAge ({life.overdue_cause.code})")
     if life.failures:
         parts.append(f"after {counted(len(life.failures), 'failed attempt')}")
-    parts += move_first.move_phrase(rotation)
+    if rotation.move is not None:
+        parts.append(f"with a move of {roughly(rotation.move.duration)}")
     if rotation.canary:
         parts.append("as the first test of a new image or template")
     if rotation.last_chance:
@@ -197,11 +201,6 @@ def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo
     if life.load.held:
         parts.append("with Pods force-deleted")
     return ", ".join(parts)
-
-
-def _closing_phrase(closed: datetime | None, time_zone: tzinfo) -> Iterator[str]:
-    if closed is not None:
-        yield f"taking no new Pods from {local(closed, time_zone, '%a %d %b %H:%M %Z')}"
 
 
 def claim_and_node(claim: str, node: str) -> str:
@@ -332,36 +331,32 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
     if policy is None:
         return "No RotationPolicy applies to this NodePool."
     drain = assumed.drain_time(policy, pool.pool.termination_grace_period)
-    delay = deregistration_time(policy)
-    failure_note = (
-        f" It also assumes that {assumed.failure_rate * 100:g} % of the rotation attempts fail"
-        f" (seed {assumed.seed})."
-    )
     lanes = f"up to {policy.parallelism} nodes" if policy.parallelism > 1 else "1 node"
-    return (
+    text = (
         f"The NodePool rotates {lanes} at a time, and pauses for "
         f"{format_human_duration(policy.cooldown_after)} after each rotation. The plan assumes"
         f" {format_human_duration(assumed.surge_time(policy))} to provision a node and"
         f" {format_human_duration(drain)} to drain a node."
-        + move_first.plan_assumption(pool)
-        + _pre_pull_assumption(policy)
-        + (
-            f" Each drain first waits {format_human_duration(delay)} for load balancers."
-            if delay
-            else ""
+    )
+    if moves := [each.move.duration for life in pool.lives for each in life.attempts if each.move]:
+        text += (
+            f" Going by the Pods' last start times, a move takes up to {roughly(max(moves))}, which counts"
+            " towards the time to drain a node."
         )
-        + (failure_note if assumed.failure_rate else "")
-    )
-
-
-def _pre_pull_assumption(policy: Policy) -> str:
-    usual, longest = expected_pre_pull_time(policy), max_pre_pull_time(policy)
-    if not longest:
-        return ""
-    return (
-        f" Before each drain, the pre-pull is assumed to take {format_human_duration(usual)}, and may"
-        f" take up to {format_human_duration(longest)}."
-    )
+    if longest := max_pre_pull_time(policy):
+        usual = format_human_duration(expected_pre_pull_time(policy))
+        text += (
+            f" Before each drain, the pre-pull is assumed to take {usual}, and may take up to"
+            f" {format_human_duration(longest)}."
+        )
+    if delay := deregistration_time(policy):
+        text += f" Each drain first waits {format_human_duration(delay)} for load balancers."
+    if assumed.failure_rate:
+        text += (
+            f" It also assumes that {assumed.failure_rate * 100:g} % of the rotation attempts fail"
+            f" (seed {assumed.seed})."
+        )
+    return text
 
 
 def pre_pull(claim: str, status: PrePullStatus, now: datetime) -> str:

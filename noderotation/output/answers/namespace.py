@@ -7,7 +7,7 @@ from hooks.rotation.model.records import Workload
 from noderotation.forecast.report import Report
 from noderotation.forecast.wording import counted
 from noderotation.output.answers import parts
-from noderotation.output.harms import Harm, harms_of_workload, seriousness
+from noderotation.output.harms import harms_of_workload, seriousness
 from noderotation.output.layout import GAP, Block, Items
 
 
@@ -48,18 +48,14 @@ def _workloads_of(report: Report, namespace: str) -> list[Workload]:
 
 def change_fields(report: Report, namespace: str) -> list[dict[str, object]]:
     """Return the JSON objects of the changes that the namespace's workloads need."""
-
-    def fields(workload: Workload, harm: Harm) -> dict[str, object]:
-        return {
+    return [
+        {
             "kind": workload.kind,
             "name": workload.name,
             "code": harm.code,
             "message": harm.message,
             "advice": harm.advice,
         }
-
-    return [
-        fields(workload, harm)
         for workload in _workloads_of(report, namespace)
         for harm in harms_of_workload(report, workload)
     ]

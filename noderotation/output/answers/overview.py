@@ -27,11 +27,12 @@ from noderotation.output.protection import gap_groups
 _MAX_NAMED: Final = 2
 
 
-def alone_headline(report: Report, place: str = "") -> str:
+def _alone_headline(report: Report, pool: str | None) -> str:
     """Return a sentence on how many nodes Karpenter expires, and when."""
     total = report.comparison.expected.total
     if not report.fleet.claims:
         return "There are no nodes to plan for."
+    place = "" if pool is None else f" of NodePool {pool}"
     if not total.drained:
         return f"Karpenter expires no node{place} {parts.period(report)}."
     burst = f"up to {total.most_at_once:,} at once ({parts.when(report, total.most_at_once_at)})"
@@ -60,10 +61,9 @@ def _workloads_first(report: Report, headline: str) -> str:
 def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iterator[Block]:
     """Yield the answer for a cluster without a RotationPolicy, or for a NodePool that none selects."""
     side = report.comparison.expected
-    place = "" if pool is None else f" of NodePool {pool}"
     if report.has_policy and pool is None:
         yield _why_unselected(report)
-    yield _workloads_first(report, alone_headline(report, place))
+    yield _workloads_first(report, _alone_headline(report, pool))
     if side.drains:
         yield cost_sentence(report.comparison)
     yield from _findings(report)
@@ -171,12 +171,8 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
 
 def after_change(report: Report, pool: str | None) -> Iterator[Block]:
     """Yield the summary that follows a comparison of before and after, without a second comparison."""
-    if report.plan.pools:
-        yield _workloads_first(report, _planned_headline(report, pool))
-    else:
-        yield _workloads_first(
-            report, alone_headline(report, f" of NodePool {pool}" if pool else "")
-        )
+    headline = _planned_headline if report.plan.pools else _alone_headline
+    yield _workloads_first(report, headline(report, pool))
     yield Items("finding", list(_exclusions(report)), wanted=4, is_urgent=True)
     harms = harms_of(report)
     # The comparison has the first claim to the screen, so none of these rows is required.

@@ -1,6 +1,6 @@
 """Format everything that the history knows about one node, for ``noderotation history --node``."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import datetime
 from typing import Final
 
@@ -98,7 +98,7 @@ def _record_lines(
         ("Forced", ", ".join(record.forced_pods)),
     )
     heading = screen.wrap(f"{title} ({remarks})" if remarks else title)
-    return ["", *heading, *_labelled(iter(details), screen)]
+    return ["", *heading, *_labelled(details, screen)]
 
 
 def _successor(record: RotationRecord) -> str:
@@ -126,7 +126,7 @@ def _phases(record: RotationRecord, period: Period) -> Iterator[str]:
             yield f"{name} {'' if day == previous else f'{day} '}{local(at, period.zone, '%H:%M:%S')}"
 
 
-def _labelled(details: Iterator[tuple[str, str]], screen: Screen) -> list[str]:
+def _labelled(details: Iterable[tuple[str, str]], screen: Screen) -> list[str]:
     return [
         line
         for label, text in details

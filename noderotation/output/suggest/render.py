@@ -127,7 +127,7 @@ def short_outlook(suggestion: Suggestion, height: int) -> list[str]:
     screen = Screen()
     problems = (
         *_describe_left_out(suggestion),
-        *_describe_gaps(suggestion),
+        *gap_sentences(suggestion.gaps),
         *_describe_unsolved(suggestion),
         *_describe_findings(suggestion),
     )
@@ -161,7 +161,8 @@ def _detail_lines(
     suggestion: Suggestion, steps: Sequence[Step], unsolved: Sequence[str]
 ) -> list[str]:
     decisions = (
-        *_describe_gaps(suggestion),
+        # The comparison does not count the gaps, because Karpenter can use them at any time.
+        *gap_sentences(suggestion.gaps),
         *_describe_left_out(suggestion),
         *_describe_edits(suggestion),
         *suggestion.drift,
@@ -251,7 +252,9 @@ def _expiry_verdict(suggestion: Suggestion) -> str:
     )
     if is_partial or suggestion.request.pools or suggestion.request.skipped_pools:
         nodes += f" of {named_pools(suggestion.spans)}"
-    outcome = f"{nodes} will expire in the next {_period(suggestion)}"
+    outcome = f"{nodes} will expire in the next {format_human_duration(suggestion.span)}"
+    if (longest := max(suggestion.spans.values(), default=ZERO)) > suggestion.span:
+        outcome += f" (up to {format_human_duration(longest)} where nodes live longer)"
     if suggestion.failed:
         outcome += f", but only {failed_nodes.condition(suggestion.failed).lower()}"
     if not any(each.is_changed for draft in drafts for each in draft.members):
@@ -265,11 +268,6 @@ def _expiry_verdict(suggestion: Suggestion) -> str:
     if count == suggestion.expiring_today and suggestion.is_strengthened:
         text += f" The changes help if rotations take {SLOWDOWN - 1:.0%} longer than usual."
     return text
-
-
-def _describe_gaps(suggestion: Suggestion) -> list[str]:
-    """Return what the comparison does not count, because Karpenter can do it at any time."""
-    return gap_sentences(suggestion.gaps)
 
 
 def _describe_left_out(suggestion: Suggestion) -> Iterator[str]:
@@ -296,20 +294,6 @@ def _describe_edits(suggestion: Suggestion) -> Iterator[str]:
             f" {origin.name}, with"
         )
         yield f"{subject} {', '.join(edits)}."
-
-
-def _period(suggestion: Suggestion) -> str:
-    text, longest = (
-        format_human_duration(suggestion.span),
-        max(suggestion.spans.values(), default=ZERO),
-    )
-    if longest <= suggestion.span:
-        return text
-    return f"{text} (up to {format_human_duration(longest)} where nodes live longer)"
-
-
-def _dependent_pools(suggestion: Suggestion) -> list[str]:
-    return sorted({pool for change in suggestion.changes for pool in change.pools})
 
 
 def _describe_nodes(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
@@ -388,7 +372,9 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             # The number of nodes that expire if you change nothing.
             "missedWithoutChanges": suggestion.expiring_today,
             # The NodePools that you must change.
-            "dependsOnChangesTo": _dependent_pools(suggestion),
+            "dependsOnChangesTo": sorted(
+                {pool for each in suggestion.changes for pool in each.pools}
+            ),
         },
         "nextImage": {
             # The time until the last rotation for an image that is released now. Null if the forecast ends
@@ -466,7 +452,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             "failureRate": slow.failure_rate,
         },
         "notes": [
-            *_describe_gaps(suggestion),
+            *gap_sentences(suggestion.gaps),
             *_describe_edits(suggestion),
             *suggestion.drift,
             *filter(None, map(_jobs_caveat, suggestion.drafts)),
