@@ -28,7 +28,7 @@ from noderotation.output.what_if import Summary
 from noderotation.page import overview
 from noderotation.page.findings import first_few, group_by_cause
 from noderotation.page.fleet_chart import FleetChart
-from noderotation.page.levels import GOOD, WARNING
+from noderotation.page.overview import GOOD, WARNING
 from noderotation.page.timeline import Timeline
 
 MAX_FUTURE_NODE_ROWS: Final = 500

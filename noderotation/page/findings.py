@@ -17,8 +17,7 @@ from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 from noderotation.forecast.report import Report
 from noderotation.forecast.wording import counted, local
 from noderotation.output import words
-from noderotation.page.levels import ALONE, FATAL, LEVELS, WARNING
-from noderotation.page.overview import PoolRow
+from noderotation.page.overview import ALONE, FATAL, LEVELS, WARNING, PoolRow
 from noderotation.page.titles import TITLES
 
 _MAX_NAMED: Final = 3

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
+from typing import Final
 
 from hooks.rotation.model.durations import format_human_duration
 from noderotation.forecast.model.comparison.comparison import Measures
@@ -13,7 +14,14 @@ from noderotation.forecast.model.plan.plan import PoolPlan
 from noderotation.forecast.report import Report
 from noderotation.forecast.wording import counted
 from noderotation.output import words
-from noderotation.page.levels import ALONE, FATAL, GOOD, LEVELS, WARNING
+
+FATAL: Final = "fatal"
+WARNING: Final = "warning"
+ALONE: Final = "alone"
+"""Karpenter expires the nodes as usual, because no RotationPolicy selects their NodePool."""
+GOOD: Final = "good"
+LEVELS: Final = (FATAL, words.EXPIRED, words.FALLBACK, ALONE, WARNING, GOOD)
+"""The levels of NodePools and findings, from the most serious to the least. Each is also a CSS class."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ An x coordinate is the number of minutes since the start of the forecast.
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
+from functools import partial
 from typing import Final
 
 from hooks.rotation.model.durations import known
@@ -69,14 +70,15 @@ class Timeline:
         )
         ahead = max(max(ends, default=plan.until) - plan.now, plan.assumed.span / 100)
         ahead = min(ahead * 1.08, plan.assumed.span)
+        zoom = partial(zoom_to, now=plan.now, zone=self.zone)
         self.zooms = [
-            self._zoom("From now until the nodes expire", plan.now - ahead / 8, plan.now + ahead),
-            self._zoom("From node creation to the end of the plan", self._earliest, plan.until),
+            zoom("From now until the nodes expire", plan.now - ahead / 8, plan.now + ahead),
+            zoom("From node creation to the end of the plan", self._earliest, plan.until),
         ]
         for window in busy_windows:
             margin = (window.end - window.start) / 8
             name = f"Window of {local(window.start, self.zone, '%a %d %b %H:%M')}"
-            self.zooms.append(self._zoom(name, window.start - margin, window.end + margin))
+            self.zooms.append(zoom(name, window.start - margin, window.end + margin))
 
     @property
     def windows(self) -> str:
@@ -122,9 +124,6 @@ class Timeline:
         edges = ((self._x(start), self._x(end)) for start, end in spans)
         return "".join(f"M{left} 0H{right}V24H{left}Z" for left, right in edges if left < right)
 
-    def _zoom(self, name: str, start: datetime, end: datetime) -> Zoom:
-        return zoom_to(name, start, end, self._now, self.zone)
-
 
 def zoom_to(name: str, start: datetime, end: datetime, now: datetime, zone: tzinfo) -> Zoom:
     """Return the range from ``start`` to ``end``, with axis labels at round times of the time zone."""
@@ -134,16 +133,13 @@ def zoom_to(name: str, start: datetime, end: datetime, now: datetime, zone: tzin
         _TICK_INTERVALS[-1],
     )
     time_format = "%d %b" if step >= _DAY else "%a %H:%M" if width > _DAY else "%H:%M"
+    if step == _TICK_INTERVALS[-1]:
+        time_format = "%b %Y"
     margin, ticks = (end - start) / 16, []
     at = start.astimezone(zone).replace(hour=0, minute=0, second=0, microsecond=0)
     while at < end - margin:
         if at > start + margin:
             fraction = (at.astimezone(UTC) - start) / (end - start)
-            ticks.append(
-                (
-                    round(100 * fraction, 2),
-                    at.strftime("%b %Y" if step == _TICK_INTERVALS[-1] else time_format),
-                )
-            )
+            ticks.append((round(100 * fraction, 2), at.strftime(time_format)))
         at += step * _MINUTE
     return Zoom(name, f"{(start - now) / _MINUTE:.2f} 0 {width:.2f} 24", ticks)
