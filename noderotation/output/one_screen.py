@@ -70,12 +70,15 @@ def paragraph(rank: int, text: str, screen: Screen, indent: str = "", least: int
     return Part(rank, [whole, *cut])
 
 
-def bullets(noun: str, texts: Iterable[str], screen: Screen) -> list[Part]:
-    """Return a list whose first item is always shown. The others take turns with other lists."""
-    return [
-        Part(rank, [screen.wrap(text, "- ", most=2)], noun=f"more {noun}")
-        for rank, text in enumerate(texts)
-    ]
+def bullets(
+    noun: str, texts: Iterable[str], screen: Screen, title: str = "", rank: int = 0
+) -> list[Part]:
+    """Return a list below its title. ``rank`` is that of the first item, and each further one ranks lower."""
+    parts: list[Part] = []
+    for text in texts:
+        lines = [*([] if parts else screen.wrap(title)), *screen.wrap(text, "- ", most=2)]
+        parts.append(Part(rank + len(parts), [lines], noun=f"more {noun}"))
+    return parts
 
 
 def one_screen(

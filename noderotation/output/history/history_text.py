@@ -133,8 +133,8 @@ def _gap_parts(history: History, screen: Screen) -> list[Part]:
     everything = screen.unlimited or is_empty
     unknowns = (each for each in distinct(history.unknowns) if not each.is_write_delay)
     gaps = [each.message for each in unknowns if everything or not each.routine]
-    heading = Part(0, [["Gaps in the history:"] if gaps else []])
-    return [heading, *bullets("gap", gaps, screen), Part(0, [screen.notes(history.notes, most=2)])]
+    notes = Part(0, [screen.notes(history.notes, most=2)])
+    return [*bullets("gap", gaps, screen, "Gaps in the history:"), notes]
 
 
 def _problem(record: RotationRecord, history: History) -> Entry:

@@ -33,10 +33,13 @@ def report_text(report: AgeReport, screen: Screen) -> str:
     if report.images:
         tail[:0] = screen.wrap(report.images.next_step)
     top, end = Part(0, [head]), Part(0, [tail])
-    gaps = [
-        [Part(0, [[f"{heading}:"]]), *bullets("gap", (each.message for each in unknowns), screen)]
-        for heading, unknowns in unknown_sections(report, everything=screen.unlimited)
-    ]
+    gaps = []
+    for heading, unknowns in unknown_sections(report, everything=screen.unlimited):
+        # A gap that does not change the answer must not push a node over the limit off the screen.
+        rank = 0 if report.is_serious(unknowns[0]) else SCREEN_HEIGHT
+        gaps.append(
+            bullets("gap", (each.message for each in unknowns), screen, f"{heading}:", rank)
+        )
     entries = [
         Entry("node", row.cause.summary, row.cause.detail, _cells(row, report))
         for row in report.findings
@@ -75,7 +78,8 @@ def _other_parts(report: AgeReport, screen: Screen) -> list[Part]:
     if not screen.unlimited:
         rows = rows[: _OLDEST_SHOWN if report.verdict is None else 0]
     table = Table("node", _header(report), [_cells(row, report) for row in rows], spare=_OPTIONAL)
-    parts = [Part(SCREEN_HEIGHT, [lines]) for lines in record_lines(table, screen)]
+    # These rows get only the lines that the gaps have left.
+    parts = [Part(2 * SCREEN_HEIGHT, [lines]) for lines in record_lines(table, screen)]
     if report.findings:
         parts.insert(0, Part(0, [["Other nodes:" if report.images else "Within the limit:"]]))
     if not screen.unlimited and len(rows) < len(report.rows):
