@@ -1,19 +1,21 @@
 """Chooses the Nodes that are closed to new Pods because their turn is near, so that their Jobs finish.
 
-A Node is closed when its place in the queue puts its turn within ``closeBefore``. The Node is reopened only
-when its turn is further away even without a queue. Between the two conditions nothing changes, so a shifting
-estimate cannot make the taint come and go. A Node that a window has not rotated stays closed until the next
-window. Otherwise a nightly Job would return to the Node before every window.
+A Node is closed when it is due for a window that is open within ``closeBefore``. Only as many nodes of the
+queue count as can be rotated in that time. A node far behind them would take a place under
+``maxClosedNodes`` for days. The Node is reopened only when its turn is further away even without a queue.
+Between the two conditions nothing changes, so a shifting queue cannot make the taint come and go. A Node that
+a window has not rotated stays closed until the next window. Otherwise a nightly Job would return to the Node
+before every window.
 
-Without a lead time, which is the default, no turn is estimated. A Node is closed when a rotation has had to
-skip it or to wait for its Jobs, so a NodePool without Jobs costs no read.
+Without a lead time, which is the default, the queue does not matter. A Node is closed when a rotation has had
+to skip it or to wait for its Jobs, so a NodePool without Jobs costs no read.
 """
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from functools import cached_property
+from functools import partial
 from typing import Final
 
 from hooks import names
@@ -38,9 +40,10 @@ from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.windows import HORIZON, occurrences
+from hooks.rotation.selection.candidates import queue_key
 from hooks.rotation.selection.closing_checks import ClosingChecks
 from hooks.rotation.selection.early_rotations import without_opted_out_nodes
-from hooks.rotation.selection.turns import Turns
+from hooks.rotation.selection.turns import are_all_lanes_stuck, count_starts, first_start
 from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.successor.nodepool_limits import has_no_room_for
 
@@ -116,7 +119,6 @@ class _Review:
         self, view: View, situation: Situation, jobs: Jobs, closed: list[Node], busy: list[Claim]
     ) -> None:
         self._view = view
-        self._situation = situation
         self._jobs = jobs
         self._closed = closed
         self._lead = min(jobs.close_before, HORIZON)
@@ -129,7 +131,9 @@ class _Review:
             situation = view.loads.inform(situation)
         with suppress(ReadError):
             situation = without_opted_out_nodes(situation, view.reader.briefly(), until)
-        self._turns = Turns(view.obs, situation, until)
+        self._situation = situation
+        self._until = until
+        self._is_stuck = are_all_lanes_stuck(situation)
         self._checks = ClosingChecks(view.obs, situation, view.reader, jobs)
         self._lanes = {lane.anchor: lane for lane in view.pool.active_lanes}
         # A surge changes the number of NodeClaims. The limit for closing counts neither the old nodes nor
@@ -172,7 +176,7 @@ class _Review:
             return ""
         if has_no_room_for(self._view.pool, node):
             return AT_LIMITS
-        if not self._turns.is_near(claim) and not self._awaits_next_window(claim, since):
+        if not self._can_start_by(claim, self._limit_for_staying_closed(since)):
             return f"{_NOT_FAULTY}, and its rotation cannot start within jobs.closeBefore"
         check = self._checks.get(claim)
         check = self._checks.confirm(claim) if check and check.obstacle else None
@@ -180,19 +184,21 @@ class _Review:
             return ""
         return f"{_NOT_FAULTY}, and {check.obstacle}"
 
-    def _awaits_next_window(self, claim: Claim, closed_at: datetime) -> bool:
-        """Return whether the Node has been closed during a window, and the next window can rotate it."""
-        if not occurrences(self._situation.policy.windows, closed_at, self._view.now):
-            return False
-        return self._turns_of_next_window is not None and self._turns_of_next_window.is_near(claim)
+    def _limit_for_staying_closed(self, closed_at: datetime) -> datetime:
+        """Return by when the rotation of a closed Node must be able to start."""
+        now = self._view.now
+        opens = self._situation.timetable.calendar.first_open(now)
+        # A Node that has been closed during a window may wait for the next window.
+        if opens < NEVER and occurrences(self._situation.policy.windows, closed_at, now):
+            return max(self._until, add_clamped(opens, DEFAULT_RESYNC_DELAY))
+        return self._until
 
-    @cached_property
-    def _turns_of_next_window(self) -> Turns | None:
-        view = self._view
-        opens = self._situation.timetable.calendar.first_open(view.now)
-        if not view.now < opens < NEVER:
-            return None
-        return Turns(view.obs, self._situation, add_clamped(opens, DEFAULT_RESYNC_DELAY))
+    def _can_start_by(self, claim: Claim, until: datetime) -> bool:
+        """Return whether the NodeClaim's turn could come by ``until``, if no other node were ahead of it.
+
+        Rotations can be much faster than their estimate, so a long queue does not rule that out.
+        """
+        return not self._is_stuck and first_start(self._situation, claim) <= until
 
     def _waiting(self) -> Iterator[tuple[Node, Claim]]:
         """Yield the closed Nodes whose rotation has not started, with their NodeClaims."""
@@ -259,8 +265,9 @@ class _Review:
 
     def _held_up(self) -> Iterator[tuple[Claim, ClosingCheck | None]]:
         """Yield the NodeClaims that only their Jobs keep from being rotated now."""
-        due = (c for c in self._busy if c.name in self._lanes or self._turns.is_near(c))
-        return ((claim, self._checks.get(claim)) for claim in due)
+        for claim in self._busy:
+            if claim.name in self._lanes or self._can_start_by(claim, self._until):
+                yield claim, self._checks.get(claim)
 
     def _upcoming(self) -> Iterator[tuple[Claim, ClosingCheck | None]]:
         """Yield the NodeClaims being rotated, and then those whose turn is within ``closeBefore``."""
@@ -270,33 +277,23 @@ class _Review:
             # With `cordon: WhenReady`, Jobs can still arrive during the surge.
             if claim is not None and not lane.delete_decided:
                 yield claim, checks.get(claim)
-        # A node that will be skipped does not delay the nodes behind it. Those that are known are taken
-        # out at once, so that the queue is computed again only after a read.
-        skipped = {c.name for c in self._view.obs.claims if self._will_be_skipped(checks.known(c))}
-        yield from ((c, checks.known(c)) for c in self._near(skipped))
-        seen: set[str] = set()
-        queue = self._turns.in_order(skipped)[::-1]
-        while queue:
-            claim, turn = queue.pop()
-            if turn - self._view.now > self._lead:
-                self._next_closing = turn - self._lead
-                return
-            if claim.name in seen:
-                continue
-            seen.add(claim.name)
-            check = checks.get(claim)
+        situation = self._situation
+        soon = add_clamped(self._view.now, self._lead)
+        opens = situation.timetable.calendar.first_open(self._view.now)
+        if opens > soon:
+            self._next_closing = opens - self._lead
+            return
+        starts = count_starts(situation, soon)
+        idle = (claim for claim in self._view.obs.claims if claim.name not in self._lanes)
+        near = (claim for claim in idle if self._can_start_by(claim, soon))
+        for claim in sorted(near, key=partial(queue_key, situation)):
+            check = checks.get(claim) if starts else None
             if check is None:
                 return
             yield claim, check
-            if self._will_be_skipped(check):
-                skipped.add(claim.name)
-                queue = self._turns.in_order(skipped)[::-1]
-
-    def _near(self, claims: set[str]) -> list[Claim]:
-        return [c for c in self._view.obs.claims if c.name in claims and self._turns.is_near(c)]
-
-    def _will_be_skipped(self, check: ClosingCheck | None) -> bool:
-        return check is not None and (bool(check.obstacle) or self._age(check) > self._patience)
+            # A node that will be skipped does not delay the nodes behind it.
+            if not check.obstacle and self._age(check) <= self._patience:
+                starts -= 1
 
     def _confirmed(self, claims: list[Claim]) -> tuple[str, ...]:
         """Return the names of the Nodes, as far as the API server confirms that they need closing."""

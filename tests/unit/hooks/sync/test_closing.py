@@ -242,6 +242,15 @@ def test_the_place_in_the_queue_decides_when_a_node_is_closed() -> None:
     assert sync(run) == ["n0", "n1", "n2"]
 
 
+def test_a_node_far_back_in_the_queue_leaves_its_place_to_a_more_urgent_one() -> None:
+    world = busy(8)
+    world.pods = world.pods[-1:]
+    run = started(world, BEFORE_THE_WINDOW)
+    assert sync(run, 2, seconds=60) == []
+    run.cluster.objects[POD]["default/job-n0"] = job_pod("n0", BEFORE_THE_WINDOW)
+    assert sync(run, 2, seconds=60) == ["n0"]
+
+
 def test_an_exclusion_moves_the_turn() -> None:
     exclusion = {"start": "2026-11-30T17:00:00Z", "end": "2026-11-30T18:45:00Z"}
     run = started(busy(exclusions=[exclusion]), BEFORE_THE_WINDOW)
