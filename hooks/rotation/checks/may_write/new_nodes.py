@@ -1,5 +1,6 @@
 """Finds the nodes that Karpenter has launched for a surge, and explains why they cannot take Pods."""
 
+from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta
 from math import ceil
@@ -41,6 +42,17 @@ def _possible_successors(obs: Observation, old: Claim) -> list[Claim]:
     return found[:_MAX_NODES]
 
 
+def _recorded_successor(obs: Observation, old: Claim) -> list[Claim]:
+    return [claim for claim in obs.all_claims if claim.name == old.surge_claim != old.name]
+
+
+def _read_successors(obs: Observation, reader: Reader, old: Claim) -> Iterator[Claim]:
+    """Yield the recorded successor, or else the possible ones, as the API server has them."""
+    for cached in _recorded_successor(obs, old) or _possible_successors(obs, old):
+        if new := reader.claim(cached.name):
+            yield new
+
+
 def is_node_launched_for(placeholder: Pod, obs: Observation, reader: Reader, old: Claim) -> bool:
     """Return whether Karpenter has launched a node that has room for the placeholder Pod."""
     for cached in _possible_successors(obs, old):
@@ -67,24 +79,20 @@ def has_launched_node(obs: Observation, old: Claim) -> bool:
 
 def explain_new_node(obs: Observation, reader: Reader, old: Claim) -> str:
     """Return why the node that should replace ``old`` cannot take Pods, or "" if that is not known."""
-    recorded = [claim for claim in obs.all_claims if claim.name == old.surge_claim != old.name]
     with suppress(ReadError):
-        for cached in recorded or _possible_successors(obs, old):
-            new = reader.claim(cached.name)
-            if new is not None and (problem := _problem_of(new, obs, reader, old)):
+        for new in _read_successors(obs, reader, old):
+            if problem := _problem_of(new, obs, reader, old):
                 return problem
-        if not recorded and not has_launched_node(obs, old):
+        if not _recorded_successor(obs, old) and not has_launched_node(obs, old):
             return _describe_smaller_nodes(obs, reader, old)
     return ""
 
 
 def advise_more_time(obs: Observation, reader: Reader, old: Claim, timeout: timedelta) -> str:
     """Return which ``readyTimeout`` to set, if the new node is still starting and reports no error, or ""."""
-    recorded = [claim for claim in obs.all_claims if claim.name == old.surge_claim != old.name]
     with suppress(ReadError):
-        for cached in recorded or _possible_successors(obs, old):
-            new = reader.claim(cached.name)
-            if new is not None and _is_starting(reader, old, new, obs.now):
+        for new in _read_successors(obs, reader, old):
+            if _is_starting(reader, old, new, obs.now):
                 minutes = _minutes_needed(reader, old, new, timeout)
                 return (
                     f"If new nodes only need longer to start, set surge.readyTimeout to {minutes}m"
