@@ -10,6 +10,7 @@ candidate became Drifted is not chosen, so that frequent images starve no node.
 """
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
 from hooks.rotation.health.controllers import ready_pods_to_move, workloads_of_pods
 from hooks.rotation.health.departures import Departure, with_departed_workloads
@@ -17,7 +18,6 @@ from hooks.rotation.health.recovery import count_before_drain, slow_startups
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.health.verdict import is_unsteady
 from hooks.rotation.health.versions import version_hashes, workload_hash
-from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -61,17 +61,13 @@ def plan_verification(
     unproven = proven is None or proven > obs.now
     # After a workload has not recovered, nodes are drained one at a time until a rotation succeeds.
     canary = unproven or obs.pool.is_under_suspicion
-    started = claim.started_at if successor is not None else NEVER
     pods = ready_pods_to_move(reader.pods_on(claim.node_name))
     timeout = policy.safety.recovery_timeout
     record = VerificationRecord(
         claim=claim.name,
-        started=min(started, obs.now).replace(microsecond=0),
+        started=obs.now.replace(microsecond=0),
         workloads=workloads,
         old=claim.revision,
-        new=None if successor is None else revision,
-        successor="" if successor is None else successor.node_name,
-        pool="" if successor is None or successor.pool == obs.pool.name else successor.pool,
         surge=mode is Mode.SURGE,
         canary=canary,
         proven=None if canary == unproven else not unproven,
@@ -80,6 +76,14 @@ def plan_verification(
         versions=version_hashes(pods),
         unsteady=_hashes(pod for pod in pods if is_unsteady(pod, obs.now, timeout)),
     )
+    if successor is not None:
+        record = replace(
+            record,
+            started=min(claim.started_at, obs.now).replace(microsecond=0),
+            new=successor.revision,
+            successor=successor.node_name,
+            pool="" if successor.pool == obs.pool.name else successor.pool,
+        )
     if departures and obs.lane.to_verify is not None:
         return with_departed_workloads(record, obs.lane.to_verify, departures)
     return record

@@ -36,9 +36,7 @@ from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.successor.node_fit import term_matches_pod
-from hooks.rotation.successor.nodepool_limits import (
-    has_no_room_for,
-)
+from hooks.rotation.successor.nodepool_limits import has_no_room_for
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
 from hooks.rotation.successor.pod_requests import PodSkipReason, is_disrupted, pod_skip_reason
 from hooks.rotation.successor.taints import first_untolerated_taint
@@ -129,12 +127,13 @@ def _workload_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     obs = candidate.situation.obs
     safety = candidate.situation.policy.safety
     since = closed_since(candidate.node)
-    if since is not None and obs.now - since < MIN_CLOSED_TIME:
-        return ""
     soon = add_clamped(obs.now, jobs.close_before)
-    # Between two windows, the health of a workload says little about the next window.
-    if since is not None and candidate.situation.timetable.calendar.first_open(obs.now) > soon:
-        return ""
+    if since is not None:
+        if obs.now - since < MIN_CLOSED_TIME:
+            return ""
+        # Between two windows, the health of a workload says little about the next window.
+        if candidate.situation.timetable.calendar.first_open(obs.now) > soon:
+            return ""
     hazards = find_hazards(
         candidate.reader, safety, candidate.claim, obs.now, moves_first=candidate.moves_first
     )

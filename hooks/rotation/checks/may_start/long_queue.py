@@ -24,7 +24,6 @@ from hooks.rotation.model.reader import (
     ListTooLongError,
     ReadFailure,
 )
-from hooks.rotation.model.reasons import SkipReason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
@@ -42,9 +41,10 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
         unknown = health_unknown(f"the workloads on Node {candidate.claim.node_name}", error)
     last_chance = candidate.is_on_last_chance((unknown,))
     hazard = blocking_hazard((unknown,), policy, candidate.claim, now, last_chance=last_chance)
-    blocker = None if hazard is None else polled(hazard.reason, now + POLL_DELAY, hazard.detail)
-    allowed = forcible_from((unknown,), policy.safety)
-    return blocker and replace(blocker, forcible_from=allowed)
+    if hazard is None:
+        return None
+    blocker = polled(hazard.reason, now + POLL_DELAY, hazard.detail)
+    return replace(blocker, forcible_from=forcible_from((unknown,), policy.safety))
 
 
 def _selectors(candidate: Candidate) -> Iterator[tuple[str, Selector]]:
@@ -72,8 +72,7 @@ def _blocker_of_last_rotation(candidate: Candidate) -> StartBlocker | None:
     situation = candidate.situation
     others = situation.lane.last_workloads - candidate.workloads
     pods = candidate.reader.unscheduled_pods(None, Selector(), LIST_LIMIT) if others else ()
-    blocker = blocker_for_unscheduled(pods, others, situation.policy, situation.now)
-    return None if blocker is None else replace(blocker, skip=SkipReason.WORKLOAD_BUSY)
+    return blocker_for_unscheduled(pods, others, situation.policy, situation.now)
 
 
 def _blocker_among(candidate: Candidate, namespace: str, selector: Selector) -> StartBlocker | None:
@@ -87,7 +86,7 @@ def _blocker_among(candidate: Candidate, namespace: str, selector: Selector) -> 
         pods = candidate.reader.unscheduled_pods(namespace, selector, most)
         blocker = blocker_for_unscheduled(pods, workloads, situation.policy, situation.now)
         if blocker is not None:
-            return replace(blocker, skip=SkipReason.WORKLOAD_BUSY)
+            return blocker
         if len(pods) < most:
             return None
     raise ListTooLongError(

@@ -17,7 +17,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.schedule import is_overdue, max_rotation_time
 from hooks.rotation.state.workloads import workloads_of
@@ -46,16 +46,6 @@ def replacement_blocker(obs: Observation, policy: Policy) -> StartBlocker | None
     return _to_start_blocker(missing, policy, obs.now)
 
 
-def unscheduled_pod_blocker(
-    policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
-) -> StartBlocker | None:
-    """Return a reason not to rotate a node while one of its workloads has an unscheduled Pod, else None."""
-    # Recreate deletes a node before a new node exists. A workload with an unscheduled Pod must not lose
-    # another Pod, whatever made the first Pod unschedulable.
-    pods = unscheduled_sample(reader) if workloads else ()
-    return blocker_for_unscheduled(pods, workloads, policy, now)
-
-
 def unscheduled_sample(reader: Reader) -> tuple[Pod, ...]:
     """Return the cluster's first unscheduled Pods. :mod:`.long_queue` takes over if there are more."""
     return reader.unscheduled_pods(None, Selector(), UNSCHEDULED_SAMPLE)
@@ -74,17 +64,21 @@ def blocker_for_unscheduled(
         for p in reschedulable_pods(sorted(pods, key=lambda pod: pod.key))
         if workloads_of((p,), ()) & workloads
     )
-    return _to_start_blocker(missing, policy, now)
+    return _to_start_blocker(missing, policy, now, SkipReason.WORKLOAD_BUSY)
 
 
 def _to_start_blocker(
-    missing: Iterable[PendingReplacement], policy: Policy, now: datetime
+    missing: Iterable[PendingReplacement],
+    policy: Policy,
+    now: datetime,
+    skip: SkipReason | None = None,
 ) -> StartBlocker | None:
     oldest = min(missing, key=lambda each: each.since, default=None)
     if oldest is None:
         return None
     late = is_overdue(policy, oldest.since, now)
-    return replace(polled(Reason.AWAITING_REPLACEMENT, now + POLL_DELAY, oldest.what), overdue=late)
+    blocker = polled(Reason.AWAITING_REPLACEMENT, now + POLL_DELAY, oldest.what)
+    return replace(blocker, overdue=late, skip=skip)
 
 
 def _missing_in_lane(obs: Observation, lane: Lane, policy: Policy) -> Iterator[PendingReplacement]:

@@ -1,18 +1,15 @@
 """The start checks that make a node wait for other rotations, mostly for those of the same workloads."""
 
-from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks.rotation.checks.may_start.candidate import Candidate
-from hooks.rotation.checks.may_start.replacements import unscheduled_pod_blocker
+from hooks.rotation.checks.may_start.replacements import blocker_for_unscheduled, unscheduled_sample
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.shares import hashes_in, shares_in
-from hooks.rotation.policy.schedule import (
-    DEFAULT_PROVISIONING_ESTIMATE,
-)
+from hooks.rotation.policy.schedule import DEFAULT_PROVISIONING_ESTIMATE
 from hooks.rotation.state.sharing import recounted
 from hooks.rotation.state.workloads import (
     WorkloadReservation,
@@ -94,8 +91,10 @@ def no_unscheduled_pods(candidate: Candidate) -> StartBlocker | None:
         return None
     # An older release recorded no more of its last rotation than these hashes, so no verification runs.
     workloads = candidate.workloads | situation.lane.last_workloads
-    blocker = unscheduled_pod_blocker(situation.policy, candidate.reader, workloads, situation.now)
-    return None if blocker is None else replace(blocker, skip=SkipReason.WORKLOAD_BUSY)
+    # Recreate deletes a node before a new node exists. A workload with an unscheduled Pod must not lose
+    # another Pod, whatever made the first Pod unschedulable.
+    pods = unscheduled_sample(candidate.reader) if workloads else ()
+    return blocker_for_unscheduled(pods, workloads, situation.policy, situation.now)
 
 
 def usual_surge_time(policy: Policy) -> timedelta:
@@ -109,10 +108,10 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     policy = candidate.situation.policy
     claim = candidate.claim
     size = candidate.size
+    if not size:
+        return None
     usual = usual_surge_time(policy)
-    surges = (
-        [other for other in candidate.situation.running if other.awaits_successor] if size else []
-    )
+    surges = (other for other in candidate.situation.running if other.awaits_successor)
     rivals = [
         other.claim
         for other in surges
