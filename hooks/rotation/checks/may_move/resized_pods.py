@@ -32,9 +32,10 @@ def _read_template(reader: Reader, pod: Pod) -> Mapping[str, Resources]:
     if not pod.may_be_resized or pod_skip_reason(pod) is not None:
         return {}
     # The Deployment is read anyway, for its health. Any other owner of a ReplicaSet is never read.
-    is_deployment = workload.kind == "Deployment"
-    kind = workload.kind if is_deployment else pod.controller_kind
-    name = workload.name if is_deployment else pod.controller_name
+    if workload.kind == "Deployment":
+        kind, name = workload.kind, workload.name
+    else:
+        kind, name = pod.controller_kind, pod.controller_name
     try:
         controller = reader.controller(pod.namespace, kind, name)
     except ReadFailure:
