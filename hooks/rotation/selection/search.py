@@ -111,9 +111,17 @@ class Search(ABC):
         for claim in with_reserves(self._situation, queue, blocked):
             if ignore(claim):
                 continue
-            result, blocker = self._examine(claim) or (None, None)
-            if result is None or blocker is None:
-                yield self._selection(claim, result)
+            examined = self._examine(claim)
+            if examined is None:
+                # No time was left to examine the NodeClaim, which ends the search.
+                yield Selection(partial=True)
+                continue
+            result, blocker = examined
+            if blocker is None:
+                is_retry = self._situation.policy.move_first and has_failed_before(
+                    self.candidate(claim).knowing(result.workloads, result.size)
+                )
+                yield Selection(claim, result.workloads, is_retry=is_retry)
                 continue
             if blocker.reason is Reason.NO_CANDIDATE:
                 continue
@@ -137,15 +145,6 @@ class Search(ABC):
         now = self._situation.now
         is_pressed = timetable.is_in_last_window(first.claim, now)
         return first if is_pressed and not timetable.is_in_last_window(other.claim, now) else other
-
-    def _selection(self, claim: Claim, result: NodeCheckResult | None) -> Selection:
-        """Return the selection of a NodeClaim, or the end of the search if no time was left to examine it."""
-        if result is None:
-            return Selection(partial=True)
-        is_retry = self._situation.policy.move_first and has_failed_before(
-            self.candidate(claim).knowing(result.workloads, result.size)
-        )
-        return Selection(claim, result.workloads, is_retry=is_retry)
 
     @abstractmethod
     def _examine(self, claim: Claim) -> Examined | None:

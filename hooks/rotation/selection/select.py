@@ -121,12 +121,14 @@ class _CachingSearch(Search):
         # A cached result can only skip a NodeClaim. Before a NodeClaim is selected, its Node is always read
         # again.
         known = self._situation.obs.examined.get(claim.uid)
-        blocker = known and (
+        if known is None:
+            return None
+        blocker = (
             known.blocker
             or self._workload_blocker(self.candidate(claim).knowing(known.workloads, known.size))
             or known.hazard
         )
-        return (known, blocker) if known and blocker else None
+        return None if blocker is None else (known, blocker)
 
     def _read_if_in_time(self, claim: Claim) -> Examined | None:
         """Return None if the sync has no time or reads left, or if a read other than the first fails."""
