@@ -72,8 +72,10 @@ def _is_starting(claim: Claim) -> bool:
 def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | None:
     """Return the new NodeClaim that a failed rotation left unused, if it is safe to delete, or else None."""
     pool = reader.pool(write.pool)
-    lane = Lane() if pool is None else pool.lane_of(write.claim)
-    if pool is None or lane.delete_decided or not lane.is_rotating(write.claim, write.uid):
+    if pool is None:
+        return None
+    lane = pool.lane_of(write.claim)
+    if lane.delete_decided or not lane.is_rotating(write.claim, write.uid):
         return None
     # The new node must not be deleted while the placeholder Pod exists. An expired timeout does not prove
     # that the rotation failed, because the timeout comes from the hook request, which could be forged.
@@ -127,12 +129,15 @@ def _find_unused_claim(
         for c in current
         if c and c.name != candidate.name and created_during_attempt(c, candidate)
     ]
+    if not new_claims:
+        return None
     # If the rotation did not record the node as its successor, the unused node has to be inferred.
-    if new_claims and (write.suspect or not named):
+    if write.suspect or not named:
         return _infer_unused_claim(reader, write, pool, new_claims)
-    node = reader.node(new_claims[0].node_name) if new_claims and len(pool.lanes) > 1 else None
-    taken = node is not None and belongs_to_other_lane(pool, pool.lane_of(write.claim), node)
-    return None if not new_claims or taken else new_claims[0]
+    node = reader.node(new_claims[0].node_name) if len(pool.lanes) > 1 else None
+    if node is not None and belongs_to_other_lane(pool, pool.lane_of(write.claim), node):
+        return None
+    return new_claims[0]
 
 
 def _infer_unused_claim(
