@@ -72,8 +72,8 @@ def plan_for_jobs(view: View, decision: Decision, closed: list[Node]) -> JobsPla
     """Return the plan for the NodePool. ``closed`` are the closed Nodes that have no other reason to be."""
     governed = view.governed
     jobs = view.policy.jobs
-    busy = [] if jobs is None or jobs.close_before else _held_up_by_jobs(view, decision)
-    needed = closed or busy or (jobs is not None and jobs.close_before)
+    busy = [] if view.policy.closes_ahead else _held_up_by_jobs(view, decision)
+    needed = closed or busy or view.policy.closes_ahead
     # The response to a delete removes the placeholder Pod, and must not be delayed.
     if not needed or any(isinstance(write, DeleteRotatedClaim) for write in decision.writes):
         return _keeping(closed, {})
@@ -102,8 +102,7 @@ def _held_up_by_jobs(view: View, decision: Decision) -> list[Claim]:
     results = {**view.obs.examined, **decision.examined}
     uids = {uid for uid, result in results.items() if (why := result.obstacle) and why.awaits_jobs}
     name = decision.claim if decision.reason in JOB_REASONS else None
-    claims = view.obs.claims if uids or name else ()
-    return sorted((c for c in claims if c.uid in uids or c.name == name), key=order_key)
+    return sorted((c for c in view.obs.claims if c.uid in uids or c.name == name), key=order_key)
 
 
 def _keeping(closed: list[Node], reasons: Mapping[str, str]) -> JobsPlan:
@@ -150,10 +149,11 @@ class _Review:
         reasons = reasons or self._surplus()
         closings: tuple[str, ...] = ()
         room = self._limit - len(self._closed)
-        if not reasons and room > 0:
-            closings = self._confirmed(self._wanted(min(room, MAX_CHANGES)))
-        elif not reasons:
-            reasons = self._give_way()
+        if not reasons:
+            if room > 0:
+                closings = self._confirmed(self._wanted(min(room, MAX_CHANGES)))
+            else:
+                reasons = self._give_way()
         plan = _keeping(self._closed, reasons)
         return replace(
             plan,
