@@ -330,14 +330,15 @@ def _non_positive_age_message(
     needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
     advice = [f"Raise expireAfter above {needed}"]
     spare = lifetime - schedule.max_rotation_time
-    if spare > ZERO and not schedule.continuous:
+    windows_can_help = spare > ZERO and not schedule.continuous
+    if windows_can_help:
         advice.append(
             f"add windows so that they open less than {format_human_duration(spare / count)} apart"
         )
     feasible = -(-spare // period) - 1
     if 1 <= feasible < count:
         advice.append(f"lower minRotationChances to {feasible}")
-    if spare > ZERO and not schedule.continuous:
+    if windows_can_help:
         advice.append("set ageThreshold to calendar, which uses the windows that each node has")
     return (
         f"The expireAfter of NodePool {pool.name} ({format_human_duration(lifetime)}) is too "
