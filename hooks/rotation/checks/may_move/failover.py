@@ -15,7 +15,7 @@ from hooks.rotation.checks.may_move.budgets import (
     other_instances,
     read_budgets,
 )
-from hooks.rotation.checks.may_move.drain_blockers import join_for_event, pods_to_drain
+from hooks.rotation.checks.may_move.drain_blockers import join_for_event, pods_to_evict
 from hooks.rotation.health.controllers import read_health, workloads_of_pods
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -39,7 +39,7 @@ class Primary(NamedTuple):
 
 def primaries_on(reader: Reader, node: str) -> list[Primary]:
     """Return the primaries on the Node, including those whose PDB ``operatorManagedBudgets`` selects."""
-    pods = [pod for pod in pods_to_drain(reader.pods_on(node)) if not pod.deleting]
+    pods = pods_to_evict(reader.pods_on(node))
     return [
         Primary(pod, budget)
         for budget in read_budgets(reader, Safety(), pods)
