@@ -22,7 +22,6 @@ from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import VerificationRecord
@@ -63,6 +62,7 @@ def plan_verification(
     canary = unproven or obs.pool.is_under_suspicion
     pods = ready_pods_to_move(reader.pods_on(claim.node_name))
     timeout = policy.safety.recovery_timeout
+    unsteady = workloads_of_pods(pod for pod in pods if is_unsteady(pod, obs.now, timeout))
     record = VerificationRecord(
         claim=claim.name,
         started=obs.now.replace(microsecond=0),
@@ -74,7 +74,7 @@ def plan_verification(
         outdated=claim.drifted and revision in {None, claim.revision},
         startups=slow_startups(pods),
         versions=version_hashes(pods),
-        unsteady=_hashes(pod for pod in pods if is_unsteady(pod, obs.now, timeout)),
+        unsteady=tuple(map(workload_hash, unsteady)),
     )
     if successor is not None:
         record = replace(
@@ -87,10 +87,6 @@ def plan_verification(
     if departures and obs.lane.to_verify is not None:
         return with_departed_workloads(record, obs.lane.to_verify, departures)
     return record
-
-
-def _hashes(pods: Iterable[Pod]) -> tuple[str, ...]:
-    return tuple(map(workload_hash, workloads_of_pods(pods)))
 
 
 def running_canary(others: Iterable[Lane]) -> str | None:

@@ -1,7 +1,5 @@
 """The start checks that make a node wait for its next attempt, after failed attempts and returns."""
 
-from datetime import datetime
-
 from hooks import names
 from hooks.rotation.checks.may_start.candidate import Candidate, PoolSituation
 from hooks.rotation.model.blockers import StartBlocker
@@ -79,14 +77,12 @@ def _returns_of_workloads(candidate: Candidate) -> list[list[Return]]:
     return returns_of_workloads(pools, candidate.workloads)
 
 
-def _is_over(wait: Wait, claim: Claim, now: datetime) -> bool:
-    # An attempt that began only to look for a newer revision must not turn into a move as its window closes.
-    is_looking = wait.points_to is Cause.REVISION and claim.state is ClaimState.PENDING
-    return (min(claim.started_at, now) if is_looking else now) >= wait.until
-
-
 def _blocker(situation: PoolSituation, claim: Claim, wait: Wait) -> StartBlocker | None:
-    if _is_over(wait, claim, situation.now):
+    at = situation.now
+    # An attempt that began only to look for a newer revision must not turn into a move as its window closes.
+    if wait.points_to is Cause.REVISION and claim.state is ClaimState.PENDING:
+        at = min(claim.started_at, at)
+    if at >= wait.until:
         return None
     opens = situation.timetable.calendar.first_open(wait.until)
     outlook = "No maintenance window is left for another attempt"
