@@ -11,7 +11,6 @@ from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.policy.due import mode_for
@@ -28,8 +27,7 @@ def cache_key(node: str) -> str:
 class ClosingChecks:
     """The results of checking the Nodes of one NodePool, from the cache or from the API server."""
 
-    def __init__(self, obs: Observation, situation: Situation, reader: Reader, jobs: Jobs) -> None:
-        self._obs = obs
+    def __init__(self, situation: Situation, reader: Reader, jobs: Jobs) -> None:
         self._situation = situation
         self._reader = reader
         self._jobs = jobs
@@ -62,7 +60,7 @@ class ClosingChecks:
     def known(self, claim: Claim) -> ClosingCheck | None:
         """Return the result for the NodeClaim's Node if that takes no API call, and otherwise None."""
         key = cache_key(claim.node_name)
-        cached = self._obs.examined.get(key)
+        cached = self._situation.obs.examined.get(key)
         found = self._read.get(key) or (None if cached is None else cached.closing)
         if found is not None:
             self._used_any = True
@@ -79,9 +77,9 @@ class ClosingChecks:
     def confirm(self, claim: Claim) -> ClosingCheck | None:
         """Return a result that this sync has read, or None if time has run out. Every write needs one."""
         key = cache_key(claim.node_name)
-        obs = self._obs
+        now = self._situation.now
         if key not in self._read:
-            mode = mode_for(self._situation.policy, claim, obs.now)
+            mode = mode_for(self._situation.policy, claim, now)
             node = Candidate(self._situation, self.reader, self._reservations, claim, mode)
             try:
                 found = check_node(node, self._jobs)
@@ -91,7 +89,7 @@ class ClosingChecks:
             except ReadError:
                 # This result neither closes nor reopens the Node.
                 found = ClosingCheck()
-            self._read[key] = replace(found, until=obs.now + self._lifetime)
+            self._read[key] = replace(found, until=now + self._lifetime)
         return self.known(claim)
 
     def to_cache(self) -> dict[str, NodeCheckResult]:

@@ -26,8 +26,9 @@ from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.shares import behind
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
+from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
-from hooks.rotation.selection.early_rotations import waits_before_it_is_due, with_reserves
+from hooks.rotation.selection.early_rotations import with_reserves
 from hooks.rotation.state.workloads import awaited_annotation_for, find_overlapping_reservation
 
 type Ignore = Callable[[Claim], bool]
@@ -223,7 +224,8 @@ class Search(ABC):
             for claim, why in blocked
             if (first := first_forced_start(policy, claim, why.forcible_from, situation.now))
             < NEVER
-            if not waits_before_it_is_due(situation, claim)
+            # Other nodes' deadlines never force the drain of a node that is not due yet.
+            if not policy.rotate_ahead or is_due(situation.timetable, claim, situation.now)
         ]
         if not queue:
             return None

@@ -67,11 +67,8 @@ def _closed_nodes(view: View) -> Iterator[Node]:
     """Yield the NodePool's closed Nodes, and those that its moves have closed in other NodePools."""
     yield from view.obs.closed_nodes.values()
     for other in view.obs.other_pools:
-        yield from (node for node in other.nodes if _is_own_claim(view, node.closed_for))
-
-
-def _is_own_claim(view: View, name: str | None) -> bool:
-    return any(claim.name == name for claim in view.obs.claims)
+        own = {claim.name for claim in view.obs.claims}
+        yield from (node for node in other.nodes if node.closed_for in own)
 
 
 def _changes(view: View, wanted: Mapping[str, Closing], jobs: JobsPlan) -> Iterator[Write]:

@@ -133,7 +133,7 @@ class _Review:
         self._situation = situation
         self._until = until
         self._is_stuck = are_all_lanes_stuck(situation)
-        self._checks = ClosingChecks(view.obs, situation, view.reader, jobs)
+        self._checks = ClosingChecks(situation, view.reader, jobs)
         self._lanes = {lane.anchor: lane for lane in view.pool.active_lanes}
         # A surge changes the number of NodeClaims. The limit for closing counts neither the old nodes nor
         # those being deleted, and the limit for staying closed counts both.
