@@ -540,7 +540,7 @@ HEALING_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...
     "detach: gave up on a Pod before its replacement was Ready": (
         _MAY_RECOVER,
         0,
-        ((detached_pods, "_is_replaced", _yes),),
+        ((detached_pods, "is_replaced", _yes),),
     ),
     "L1: left at rest: detached Pod": (_MAY_RECOVER, 0, ((detached_pods, "_is_healing", _none),)),
 }
