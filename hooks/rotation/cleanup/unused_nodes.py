@@ -11,11 +11,11 @@ from hooks.rotation.checks.may_write.pre_delete import created_during_attempt
 from hooks.rotation.checks.may_write.pre_pull import fatal_pull
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Claim, ClaimState, has_uid
+from hooks.rotation.model.nodes import Claim, ClaimState, has_uid, remains
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reader import Reader, node_or_blank
 from hooks.rotation.model.writes import DeleteUnusedClaim
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.lanes import belongs_to_other_lane
@@ -81,14 +81,13 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
     # that the rotation failed, because the timeout comes from the hook request, which could be forged.
     # Until the delete is decided, the Pod is deleted only when Metacontroller applies a hook response, so
     # its absence shows that the rotation is really being rolled back.
-    pod = reader.placeholder(placeholder.placeholder_name_for(write.claim))
-    if pod is not None and not pod.deleting:
+    if remains(reader.placeholder(placeholder.placeholder_name_for(write.claim))):
         return None
     candidate = reader.claim(write.claim)
     if not has_uid(candidate, write.uid) or not _is_over(write, lane, candidate):
         return None
     unused = _find_unused_claim(reader, write, pool, candidate)
-    if unused is None or unused.deleting or not _is_ours(reader, write, unused):
+    if not remains(unused) or not _is_ours(reader, write, unused):
         return None
     pods = reader.pods_on(unused.node_name)
     return unused if all(_is_disposable(pod, candidate) for pod in pods) else None
@@ -99,8 +98,8 @@ def _is_ours(reader: Reader, write: DeleteUnusedClaim, unused: Claim) -> bool:
     if unused.pool == write.pool:
         return True
     # Any other node there may have been launched for a workload.
-    node = reader.node(unused.node_name)
-    return node is not None and node.surge_for == write.claim and node.pool == unused.pool
+    node = node_or_blank(reader, unused.node_name)
+    return node.surge_for == write.claim and node.pool == unused.pool
 
 
 def _is_over(write: DeleteUnusedClaim, lane: Lane, candidate: Claim) -> bool:
@@ -175,8 +174,8 @@ def _infer_unused_claim(
 
 def _is_opted_out_or_cordoned(reader: Reader, claim: Claim) -> bool:
     """Return whether the NodeClaim's Node is cordoned or has a user's ``karpenter.sh/do-not-disrupt``."""
-    node = reader.node(claim.node_name)
-    return node is not None and (node.opted_out or node.unschedulable)
+    node = node_or_blank(reader, claim.node_name)
+    return node.opted_out or node.unschedulable
 
 
 def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Claim) -> bool:

@@ -14,7 +14,7 @@ from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reader import Reader, node_or_blank
 from hooks.rotation.model.verdicts import Verdict
 from hooks.rotation.move.lateness import pods_sent_back
 from hooks.rotation.move.progress import Progress
@@ -101,14 +101,12 @@ def nodes_to_avoid(
 
 def awaits_another_return(reader: Reader, old: Claim) -> bool:
     """Return whether another move has closed the old node, so that its Pods cannot come here instead."""
-    node = reader.node(old.node_name)
-    return node is not None and node.closed_for not in {None, old.name}
+    return node_or_blank(reader, old.node_name).closed_for not in {None, old.name}
 
 
 def _is_in_a_nodepool(reader: Reader, name: str) -> bool:
     # Only the sync of its NodePool would reopen the Node after a crash.
-    node = reader.node(name)
-    return node is not None and names.NODEPOOL_LABEL in node.labels
+    return names.NODEPOOL_LABEL in node_or_blank(reader, name).labels
 
 
 def _may_fail_on_old_node(workload: Progress, safety: Safety, now: datetime) -> bool:

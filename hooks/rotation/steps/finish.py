@@ -13,7 +13,7 @@ from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import NEVER, ZERO, format_go_duration
 from hooks.rotation.model.lane import Lane, Mode
-from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.nodes import ClaimState, remains
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, UndoRestarts, Write
 from hooks.rotation.policy.governance import NOT_GOVERNED
@@ -38,7 +38,7 @@ def stand_down(view: View) -> Decision:
 def _abandon_move(view: View) -> tuple[Write, ...]:
     """Return the writes that undo a move's restarts, because no later sync may come to do that."""
     claim = view.claim
-    if claim is None or not claim.has_begun_move or claim.deleting:
+    if not remains(claim) or not claim.has_begun_move:
         return ()
     rotation = Rotation(view, claim)
     return (

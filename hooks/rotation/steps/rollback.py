@@ -16,7 +16,7 @@ from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine,
 from hooks.rotation.model.durations import format_go_duration, format_timestamp
 from hooks.rotation.model.images import PullProblem
 from hooks.rotation.model.nodes import ABORTED_BY_USER, Claim, ClaimState
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reader import ReadError, node_or_blank
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.reports import events
@@ -375,10 +375,10 @@ def _explain_missing_failover(rotation: GovernedRotation) -> str:
 
 def _explain_timeout(rotation: GovernedRotation, cause: str) -> str:
     """Return the message for an attempt that has timed out."""
-    node = None
+    is_opted_out = False
     with suppress(ReadError):
-        node = rotation.brief_reader.node(rotation.claim.node_name)
-    if node is not None and node.opted_out:
+        is_opted_out = node_or_blank(rotation.brief_reader, rotation.claim.node_name).opted_out
+    if is_opted_out:
         return (
             f"The rotation was rolled back, because a user has set {names.DO_NOT_DISRUPT} on Node"
             f" {rotation.claim.node_name}. Remove that annotation to have the node rotated"

@@ -28,7 +28,7 @@ from hooks.rotation.model.durations import (
     format_timestamp,
 )
 from hooks.rotation.model.lane import Mode
-from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.nodes import ClaimState, remains
 from hooks.rotation.model.policy import Cordon
 from hooks.rotation.model.reader import read_again
 from hooks.rotation.model.reasons import Reason
@@ -264,7 +264,7 @@ def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reas
     current = read_again(rotation.reader, claim)
     # Change nothing if the API server shows that the old NodeClaim is gone or is being deleted, or that its
     # `state` annotation differs from the sync request.
-    if current is None or current.deleting or current.state != claim.state:
+    if not remains(current) or current.state != claim.state:
         return rotation.view.stop(Reason.STATE_CHANGED)
     return Decision(
         step,

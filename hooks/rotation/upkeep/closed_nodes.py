@@ -15,7 +15,7 @@ from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.reader import ReadError, remaining_claim
+from hooks.rotation.model.reader import ReadError, node_or_blank, remaining_claim
 from hooks.rotation.model.shares import shares_in
 from hooks.rotation.model.writes import CloseNode, EvictDeadPod, EvictPods, ReopenNode, Write
 from hooks.rotation.reports.closing_events import closed_events, reopened_event
@@ -93,8 +93,7 @@ def _needs_closing(view: View, closed: Node | None, why: Closing) -> bool:
         return False
     with suppress(ReadError):
         # The request can show a Node that has been reopened since.
-        current = view.reader.briefly().node(closed.name)
-        return current is not None and current.closed
+        return node_or_blank(view.reader.briefly(), closed.name).closed
     return False
 
 
@@ -178,8 +177,7 @@ def _is_healing_current(view: View) -> bool:
 
 def _for_halt(view: View) -> Iterator[tuple[str, Closing]]:
     for name in faulty_nodes(view.pool, view.policy):
-        node = view.node_named(name)
-        if (node is not None and node.closed) or _is_still_faulty(view, name):
+        if view.shown_node(name).closed or _is_still_faulty(view, name):
             yield name, Closing(Purpose.HALT)
 
 

@@ -32,7 +32,7 @@ from hooks.rotation.model.decision import (
     delay_until_next_sync,
 )
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
-from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.nodes import Claim, Node, remains
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.selectors import Requirement, Selector
@@ -209,7 +209,7 @@ class _Review:
     def _idle_claim_of(self, node: Node) -> Claim | None:
         """Return the Node's NodeClaim, or None if that is being rotated or deleted."""
         claim = self._view.claim_of(node)
-        return None if claim is None or claim.deleting or claim.name in self._lanes else claim
+        return claim if remains(claim) and claim.name not in self._lanes else None
 
     def _surplus(self) -> dict[str, str]:
         """Return the least urgent of the closed Nodes that exceed ``maxClosedNodes``, with the reason."""
