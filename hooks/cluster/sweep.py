@@ -233,8 +233,7 @@ def _delete_placeholder(editor: BulkEditor, pod: Json) -> None:
 
 def _list_detached(editor: BulkEditor) -> list[Json]:
     def is_detached(obj: Json) -> bool:
-        pod = parse_pod_leniently(obj)
-        return pod.detached and not pod.deleting
+        return parse_pod_leniently(obj).stays_detached
 
     lists = (editor.list_where(POD, is_detached, labels=key) for key in names.DETACHED_LABELS)
     return [pod for listed in lists for pod in listed or ()]

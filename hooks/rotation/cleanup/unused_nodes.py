@@ -13,14 +13,13 @@ from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, has_uid, remains
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import FINISHED_PHASES, Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, node_or_blank
 from hooks.rotation.model.writes import DeleteUnusedClaim
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.lanes import belongs_to_other_lane
 from hooks.rotation.successor import placeholder
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
 
 _MAX_EXTRA_NODES: Final = 5
@@ -206,4 +205,4 @@ def _is_disposable(pod: Pod, candidate: Claim) -> bool:
     is_own = pod.name in own_names and pod.surge_for == candidate.name
     # A Pod that has been sent back may still be stopping.
     is_sent_back = pod.deleting and candidate.move is not None
-    return finished or is_sent_back or pod.mirror or pod.is_daemon or is_own
+    return finished or is_sent_back or pod.belongs_to_its_node or is_own

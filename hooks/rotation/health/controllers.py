@@ -127,6 +127,11 @@ def belongs_to(pod: Pod, workload: Workload) -> bool:
     return own is not None and own.identity == workload.identity
 
 
+def members_on(reader: Reader, workload: Workload, node: str) -> list[Pod]:
+    """Return the workload's Pods on the named Node, including those that have finished or are terminating."""
+    return [pod for pod in reader.pods_on(node) if belongs_to(pod, workload)]
+
+
 def is_restarted(reader: Reader, workload: Workload, pods: Iterable[Pod]) -> bool:
     """Return whether the graceful drain is replacing one of the workload's ``pods`` with a rollout."""
     deployment = reader.controller(*workload.identity) if workload.kind == "Deployment" else None

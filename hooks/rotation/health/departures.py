@@ -8,7 +8,7 @@ from collections.abc import Container, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from hooks.rotation.health.controllers import belongs_to, is_restarted, read_health
+from hooks.rotation.health.controllers import is_restarted, members_on, read_health
 from hooks.rotation.health.recovery import moved_pods
 from hooks.rotation.health.versions import has_same_version, joined_versions
 from hooks.rotation.model.pods import Pod
@@ -52,13 +52,13 @@ def _departed_pods(
     old_node: str,
     new_nodes: Container[str],
 ) -> list[Pod]:
-    here = [pod for pod in reader.pods_on(old_node) if belongs_to(pod, workload)]
+    here = members_on(reader, workload, old_node)
     health = read_health(reader, workload)
     is_short = health.ready < min(workload.ready, health.size)
     has_left = all(pod.deleting for pod in here)
     # The Pods of a large workload are listed only if something is amiss.
     pods = moved_pods(reader, record, workload) if has_left or is_short else health.pods
-    new = [pod for pod in pods if pod.is_newer(record.started) and pod.node_name != old_node]
+    new = [pod for pod in pods if pod.may_replace(old_node, record.started)]
     # A release replaces Pods whatever becomes of their node.
     replacements = [pod for pod in new if has_same_version(pod, record)]
     if has_left:

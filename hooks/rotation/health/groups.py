@@ -28,9 +28,7 @@ def group_labels(pod: Pod) -> Iterator[tuple[tuple[str, str], ...]]:
     """Yield, for each group that the Pod joins through its labels, the labels that define the group."""
     if names.WORKLOAD_LABEL in pod.labels:
         yield ((names.WORKLOAD_LABEL, pod.labels[names.WORKLOAD_LABEL]),)
-    stateful = pod.controller_kind == "StatefulSet" or (
-        pod.controller_kind and not pod.has_builtin_controller
-    )
+    stateful = pod.controller_kind == "StatefulSet" or pod.has_custom_controller
     if stateful and all(key in pod.labels for key in APP_LABELS):
         yield tuple((key, pod.labels[key]) for key in APP_LABELS)
     elif pod.controller_kind == "StatefulSet" and names.APP_LABEL in pod.labels:

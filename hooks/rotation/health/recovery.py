@@ -8,8 +8,8 @@ from typing import Final
 
 from hooks.rotation.health.controllers import (
     Health,
-    belongs_to,
     controller_of,
+    members_on,
     read_health,
     read_pods,
     read_workloads,
@@ -214,7 +214,7 @@ def is_stuck(
 
 def _has_only_failed(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
     """Return whether Pods of a Job have failed on the successor, and none has succeeded there."""
-    phases = {pod.phase for pod in reader.pods_on(record.successor) if belongs_to(pod, workload)}
+    phases = {pod.phase for pod in members_on(reader, workload, record.successor)}
     return "Failed" in phases and "Succeeded" not in phases
 
 

@@ -92,7 +92,7 @@ def first_and_last[Item](items: Sequence[Item]) -> list[Item]:
 
 def recent_rotations(pool: Pool) -> list[VerificationRecord]:
     """Return the rotations whose Pods are leaving their old node or have just left it, oldest first."""
-    draining = (lane.to_verify for lane in pool.active_lanes if lane.delete_decided)
+    draining = (lane.to_verify for lane in pool.decided_lanes)
     records = filter(None, (*draining, *(lane.verifying for lane in pool.lanes)))
     return sorted(records, key=lambda record: (record.started, record.claim))
 

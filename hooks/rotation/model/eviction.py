@@ -12,7 +12,7 @@ from hooks.rotation.model.durations import (
     format_timestamp,
     parse_duration,
 )
-from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import Budget, Pod, budgets_selecting
 
 _MAX_QUOTED_LENGTH: Final = 32
 
@@ -54,9 +54,7 @@ def refusing_budgets(pod: Pod, budgets: Iterable[Budget]) -> list[Budget]:
     """Return the PodDisruptionBudgets because of which the Eviction API refuses to evict the Pod now."""
     if pod.phase == "Pending":
         return []
-    matching = sorted(
-        (pdb for pdb in budgets if pdb_selects_pod(pdb, pod)), key=lambda pdb: pdb.name
-    )
+    matching = sorted(budgets_selecting(budgets, pod), key=lambda pdb: pdb.name)
     if len(matching) > 1:
         return matching
     return [pdb for pdb in matching if refuses_eviction(pdb, pod)]

@@ -8,11 +8,12 @@ from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
 
-from hooks.rotation.model.records import UNKNOWN_REVISION, Revision, Workload
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.records import UNKNOWN_REVISION, Revision, RevisionChange, Workload
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class Trial(RevisionChange):
     """New nodes whose revision is being judged by the Pods that run there."""
 
     since: datetime
@@ -32,15 +33,9 @@ class Trial:
     pool: str = ""
     """The name of the new nodes' NodePool, if that is not the old nodes'."""
 
-    @property
-    def changes_revision(self) -> bool:
-        """Whether the new nodes differ from the old ones in their image, template or node class."""
-        return self.outdated or not self.old.is_like(self.new)
-
-    @property
-    def new_image(self) -> str:
-        """The image of the new nodes, or "" if that is unknown."""
-        return "" if self.new is None else self.new.image
+    def may_include(self, claim: Claim) -> bool:
+        """Return whether the node is one of the new nodes, or has been launched since the trial began."""
+        return claim.node_name in self.nodes or claim.created >= self.since
 
 
 class Failure(StrEnum):

@@ -77,6 +77,11 @@ class Verdict:
         return self.is_failing and self.cause is not Cause.WORKLOAD
 
     @property
+    def is_running_again(self) -> bool:
+        """Whether the Pod is Ready after a crash, and so will soon be healthy or crash again."""
+        return self.sign is Sign.CRASHING and self.pod.ready
+
+    @property
     def is_failing(self) -> bool:
         """Whether the Pod reports an error, has relapsed, or has used up its time to start."""
         return self.state is State.FAILING

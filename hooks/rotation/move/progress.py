@@ -9,7 +9,13 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from hooks.rotation.health.controllers import belongs_to, is_restarted, read_health, read_pods
+from hooks.rotation.health.controllers import (
+    belongs_to,
+    is_restarted,
+    members_on,
+    read_health,
+    read_pods,
+)
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.decision import POLL_DELAY
@@ -233,8 +239,7 @@ def _read_workload(
     members = read_members(reader, workload, nodes)
     pods = sorted(members.pods, key=lambda pod: pod.key)
     on_old_node = [pod for pod in pods if pod.node_name == old_node]
-    # A Pod that was created in the second in which the move began may already have been on the old node.
-    new = [pod for pod in pods if pod.is_newer(move.started) and pod.node_name != old_node]
+    new = [pod for pod in pods if pod.may_replace(old_node, move.started)]
     new_keys = {pod.key for pod in new}
     others = [pod for pod in pods if pod.key not in new_keys]
     record = with_restarted_version(record, new, move.started)
@@ -299,7 +304,7 @@ def _stuck_pods(reader: Reader, progress: Progress, old_node: str, now: datetime
     # A StatefulSet creates no replacement. Another controller's replacement may wait for the volume.
     if not all(pod.volumes for pod in waiting):
         return []
-    own = (pod for pod in reader.pods_on(old_node) if belongs_to(pod, progress.record.workload))
+    own = members_on(reader, progress.record.workload, old_node)
     stuck = [pod for pod in own if pod.is_stuck_terminating(now)]
     mounted = {volume.claim for pod in stuck for volume in pod.volumes}
     for pod in waiting:
@@ -312,7 +317,7 @@ def _with_time_to_stop(
     reader: Reader, record: MovingWorkload, old_node: str, now: datetime
 ) -> MovingWorkload:
     """Return the record with the part of the grace period that the evicted Pods have used, once known."""
-    if any(pod.deleting and belongs_to(pod, record.workload) for pod in reader.pods_on(old_node)):
+    if any(pod.deleting for pod in members_on(reader, record.workload, old_node)):
         return replace(record, stopped_after=None)
     if record.stopped_after is not None:
         return record

@@ -81,7 +81,7 @@ def forced_pods_events(view: View, decision: Decision) -> tuple[EmitEvent, ...]:
         f"Karpenter force-deletes these Pods on Node {claim.node_name} without an eviction, because the"
         f" node's terminationGracePeriod is running out: {format_name_list(decision.forced_pods)}."
     )
-    deadline = add_clamped(claim.deleting_since or view.now, grace_of(claim))
+    deadline = add_clamped(claim.drain_start(view.now), grace_of(claim))
     name = event_name(claim.uid, names.PODS_FORCED)
     event = event_about(claim, name, names.PODS_FORCED, note, view.now)
     advice = (

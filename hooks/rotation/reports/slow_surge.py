@@ -10,17 +10,18 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.may_start.workload_checks import usual_surge_time
 from hooks.rotation.checks.may_write.new_nodes import explain_new_node
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
+from hooks.rotation.model.nodes import has_uid
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reason_traits import On
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.schedule import (
-    DEFAULT_PROVISIONING_ESTIMATE,
     PLACEHOLDER_CREATION_TIMEOUT,
 )
 from hooks.rotation.reports.events import attempt_event, with_period
@@ -53,7 +54,7 @@ def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) 
     # Every new node needs time to be provisioned and to lose its startup taints, and a workload can lack a
     # Pod for a moment. The delay is at most half of readyTimeout, so that an administrator can act before
     # the attempt fails.
-    usual = rotation.policy.provisioning_estimate or DEFAULT_PROVISIONING_ESTIMATE
+    usual = usual_surge_time(rotation.policy)
     # A pre-pull or a deregistration that has begun extends the attempt, and so postpones the Warning.
     extension = rotation.time_limit - rotation.policy.ready_timeout
     return add_clamped(began, min(usual, rotation.policy.ready_timeout / 2) + extension)
@@ -140,4 +141,4 @@ def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:
     current_pod: Pod | None = pod
     with suppress(ReadError):
         current_pod = rotation.reader.briefly().placeholder(pod.name)
-    return current_pod is not None and current_pod.uid == pod.uid and not current_pod.node_name
+    return has_uid(current_pod, pod.uid) and not current_pod.node_name

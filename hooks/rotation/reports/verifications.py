@@ -27,5 +27,5 @@ def is_verification_overdue(record: VerificationRecord, safety: Safety, now: dat
 
 def canary_of(pool: Pool) -> str | None:
     """Return the old NodeClaim's name if the NodePool rotates or verifies a canary, and otherwise None."""
-    rotating = (lane.to_verify for lane in pool.lanes if lane.anchor is not None)
+    rotating = (lane.to_verify for lane in pool.active_lanes)
     return first_canary((*pending_verifications(pool), *rotating))

@@ -33,7 +33,7 @@ def may_wait_from(policy: Policy, since: datetime) -> datetime:
 
 def other_rotating_claims(pool: Pool, own: Lane) -> frozenset[str]:
     """Return the names of the NodeClaims that the NodePool's other lanes are rotating."""
-    return frozenset(lane.anchor for lane in pool.lanes if lane.anchor) - {own.anchor}
+    return frozenset(lane.claim for lane in pool.active_lanes) - {own.anchor}
 
 
 def belongs_to_other_lane(pool: Pool, own: Lane, node: Node) -> bool:

@@ -222,7 +222,7 @@ def draining(rotation: Rotation) -> Decision:
     claim = rotation.claim
     lane = rotation.lane
     now = rotation.now
-    since = claim.deleting_since or now
+    since = claim.drain_start(now)
     grace = claim.termination_grace_period
     max_drain_time = (grace if isinstance(grace, timedelta) else ASSUMED_GRACE_PERIOD) + SYNC_MARGIN
     stuck = now - since > max_drain_time

@@ -38,7 +38,7 @@ from hooks.rotation.successor.larger_node import LargerNode, TentativeSize
 from hooks.rotation.successor.merged_pools import merge_pools
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.placeholder_size import ClampOutcome
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
 
 _USUAL_CREATION_TIME: Final = timedelta(seconds=3)
@@ -69,7 +69,7 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
     if pod is None:
         return _create_if_allowed(rotation, settled=settled)
     # Omit a Pod that was preempted, has terminated or is on an unusable Node. A later sync recreates it.
-    if pod.deleting or pod.phase in FINISHED_PHASES or placeholder_is_on_unusable_node(rotation):
+    if pod.is_leaving or placeholder_is_on_unusable_node(rotation):
         return DesiredPlaceholder(None, Reason.PLACEHOLDER_LOST)
     # Karpenter gets its full time again for a larger node that was lost, so that needs a new Pod too.
     outcome = rotation.claim.larger_node
@@ -240,7 +240,7 @@ def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> Placeholde
     new = rotation.were_launched(rejected)
     expiring_hosts = near_deadline_hosts(rotation.planning, claim.name)
     return PlaceholderContext(
-        (claim.hostname or claim.node_name, *expiring_hosts),
+        (claim.hostname, *expiring_hosts),
         rotation.reader.daemon_sets(),
         frozenset(node.avoided for node in rejected if node.avoided),
         rejected_new_nodes=tuple(new),

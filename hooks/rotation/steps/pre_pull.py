@@ -17,7 +17,7 @@ from hooks.rotation.model.decision import Manifest
 from hooks.rotation.model.durations import add_clamped, known
 from hooks.rotation.model.images import BATCH_SIZE, PrePull, PullProblem, PullRecord, PullStatus
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import FINISHED_PHASES, Pod
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.writes import Write
@@ -29,7 +29,7 @@ from hooks.rotation.policy.schedule import (
 from hooks.rotation.reports import pre_pull as reports
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.successor.images import images_to_pull
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod, images_in, pre_pull_name_for
 from hooks.rotation.successor.taints import placeholder_tolerations
 

@@ -51,7 +51,7 @@ class LargerNode(StrEnum):
 def launch_timeout(policy: Policy, claims: Sequence[Claim]) -> timedelta:
     """Return how long Karpenter gets to launch a larger node. The rest of the attempt fits a smaller one."""
     # A NodeClaim has no instance type until the cloud provider has answered.
-    launching = any(not (claim.instance_type or claim.node_name) for claim in claims)
+    launching = any(not claim.is_launched for claim in claims)
     return min(_LAUNCH_TIME if launching else _CLAIM_TIME, policy.ready_timeout / 4)
 
 

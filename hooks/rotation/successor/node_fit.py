@@ -17,12 +17,11 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.pods import HostPort, Pod, PodTerm
+from hooks.rotation.model.pods import FINISHED_PHASES, HostPort, Pod, PodTerm
 from hooks.rotation.model.quantity import Resources, format_quantity
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.successor.pod_constraints import node_constraints_of
 from hooks.rotation.successor.pod_requests import (
-    FINISHED_PHASES,
     NETWORK_RESOURCES,
     PODS_RESOURCE,
     effective_requests,

@@ -50,6 +50,7 @@ from hooks.rotation.successor.pod_constraints import Term, combine_pod_constrain
 from hooks.rotation.successor.pod_requests import (
     NETWORK_RESOURCES,
     PodCounts,
+    daemon_pods,
     max_resources,
     reschedulable_pods,
 )
@@ -359,7 +360,7 @@ def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Ite
 
     ``pods`` are all Pods on the old node, and ``moving_pods`` are those that must move to the new node.
     """
-    daemons = [pod for pod in pods if pod.is_daemon]
+    daemons = daemon_pods(pods)
     # The placeholder Pod must follow the moving Pods' anti-affinity and topology spread rules on the
     # hostname key. A spread constraint counts only Pods in its own Pod's namespace, so it cannot be
     # copied to the placeholder Pod. It becomes an anti-affinity term instead, since a node without any

@@ -14,11 +14,10 @@ from functools import reduce
 
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import FINISHED_PHASES, Pod
 from hooks.rotation.model.quantity import Quantity, Resources
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
 from hooks.rotation.successor.pod_requests import (
-    FINISHED_PHASES,
     PODS_RESOURCE,
     PodCounts,
     daemon_overhead,
@@ -96,8 +95,7 @@ def _follows_its_clients(pod: Pod) -> bool:
     """Return whether the Pod is a helper that needs capacity after the drain, unknown to Karpenter."""
     # An operator may start its Pod on every new node at once. A placeholder Pod that requested the same
     # capacity again would then fit on none of the nodes that Karpenter provisions for it.
-    from_operator = pod.controller_kind and not pod.has_builtin_controller
-    return pod.is_node_helper and not from_operator and pod.phase not in FINISHED_PHASES
+    return pod.is_node_helper and not pod.has_custom_controller and pod.phase not in FINISHED_PHASES
 
 
 def _with_whole_devices(wanted: Resources, cuts: Iterable[ClampedResource]) -> Resources:

@@ -11,10 +11,9 @@ from enum import StrEnum
 from fractions import Fraction
 from typing import Final
 
-from hooks.rotation.model.pods import Container, Pod, is_node_pinned
+from hooks.rotation.model.pods import FINISHED_PHASES, Container, Pod, is_node_pinned
 from hooks.rotation.model.quantity import Quantity, Resources
 
-FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 PODS_RESOURCE: Final = "pods"
 """The name of the ``pods`` resource. Each Pod uses one unit of it, but no Pod can request it."""
 POD_ENI_RESOURCE: Final = "vpc.amazonaws.com/pod-eni"
@@ -130,6 +129,16 @@ def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, PodCounts]:
     skipped = Counter(reason for _, reason in reasons if reason is not None)
     # Resources that sum to zero are omitted. The order of `pods` does not matter.
     return total_requests(counted), PodCounts(len(counted), tuple(sorted(skipped.items())))
+
+
+def daemon_pods(pods: Iterable[Pod]) -> list[Pod]:
+    """Return the DaemonSet Pods, and the Pods that count as such."""
+    return [pod for pod in pods if pod.is_daemon]
+
+
+def pinned_pods(pods: Iterable[Pod]) -> list[Pod]:
+    """Return the Pods that are tied to their node by its name."""
+    return [pod for pod in pods if pod_skip_reason(pod) is PodSkipReason.NODE_PINNED]
 
 
 def reschedulable_pods(pods: Iterable[Pod]) -> tuple[Pod, ...]:

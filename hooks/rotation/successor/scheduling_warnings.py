@@ -18,7 +18,11 @@ from hooks.rotation.model.reader import ListTooLongError, ReadError
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
 from hooks.rotation.successor.pod_constraints import node_constraints_of
-from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason, reschedulable_pods
+from hooks.rotation.successor.pod_requests import (
+    daemon_pods,
+    pinned_pods,
+    reschedulable_pods,
+)
 from hooks.rotation.successor.taints import first_untolerated_taint
 
 MAX_MATCHING_PODS: Final = 100
@@ -64,7 +68,7 @@ def pinned_pod_risks(pods: Sequence[Pod]) -> list[Risk]:
         "is tied to the old node by name, so it cannot run anywhere after the drain. Remove"
         " the node's name from the Pod's spec"
     )
-    pinned = [pod for pod in pods if pod_skip_reason(pod) is PodSkipReason.NODE_PINNED]
+    pinned = pinned_pods(pods)
     return [(pinned, reason)] if pinned else []
 
 
@@ -82,7 +86,7 @@ def _by_term(
 def _hostname_risks(pods: Sequence[Pod]) -> Iterator[Risk]:
     """Yield the Pods that may stay Pending because of affinity or topology spread by hostname."""
     moving_pods = reschedulable_pods(pods)
-    daemons = [pod for pod in pods if pod.is_daemon]
+    daemons = daemon_pods(pods)
     for term, group in _by_term(moving_pods, lambda pod: hostname_terms(pod.spread)):
         # Until the drained node is deleted, the scheduler counts it as a node with no matching Pods.
         matching = sum(term_matches_pod(term, other) for other in moving_pods)
@@ -104,7 +108,7 @@ def _daemon_set_spread_risks(
     for term, group in _by_term(moving_pods, lambda pod: hostname_terms(pod.spread)):
         # The selector of a spread across hostnames can also match a DaemonSet. If that DaemonSet runs
         # on the new node but not on every node, the new node can exceed `maxSkew`.
-        daemon_count = sum(term_matches_pod(term, other) for other in pods if other.is_daemon)
+        daemon_count = sum(term_matches_pod(term, other) for other in daemon_pods(pods))
         on_successor = daemon_count + sum(term_matches_pod(term, other) for other in moving_pods)
         if daemon_count and on_successor > term.max_skew:
             with suppress(ListTooLongError):

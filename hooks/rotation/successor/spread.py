@@ -18,7 +18,7 @@ from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod, PodTerm
 from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
 from hooks.rotation.successor.pod_constraints import is_known_to_karpenter
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.requirements import labels_satisfy
 
 _PLACES: Final = frozenset({names.ZONE_LABEL, names.CAPACITY_TYPE_LABEL, names.NODEPOOL_LABEL})
@@ -57,7 +57,7 @@ def preferred_keys(pod: Pod, old: Node) -> Iterator[str]:
 
 def unwanted_neighbour(pods: Sequence[Pod], host_pods: Sequence[Pod]) -> tuple[Pod, Pod] | None:
     """Return a Pod of the old node and a Pod of the successor that it prefers to avoid, or None."""
-    neighbours = [pod for pod in host_pods if not pod.deleting and pod.phase not in FINISHED_PHASES]
+    neighbours = [pod for pod in host_pods if not pod.is_leaving]
     for pod, term in _preferences_by_hostname(pods):
         matching = [other for other in neighbours if term_matches_pod(term, other)]
         if len(matching) >= term.max_skew:
@@ -67,7 +67,7 @@ def unwanted_neighbour(pods: Sequence[Pod], host_pods: Sequence[Pod]) -> tuple[P
 
 def _preferences_by_hostname(pods: Sequence[Pod]) -> Iterator[tuple[Pod, PodTerm]]:
     """Yield each reschedulable Pod with each of its preferences by hostname that a new node can meet."""
-    on_every_node = [pod for pod in pods if pod.is_daemon or pod.mirror]
+    on_every_node = [pod for pod in pods if pod.belongs_to_its_node]
     for pod in reschedulable_pods(pods):
         for term in hostname_terms(pod.preferred_spread):
             if not any(term_matches_pod(term, other, doubt=True) for other in on_every_node):

@@ -25,11 +25,10 @@ from hooks.rotation.successor.placeholder_size import (
 )
 from hooks.rotation.successor.pod_constraints import LabelRequirements, combine_pod_constraints
 from hooks.rotation.successor.pod_requests import (
-    PodSkipReason,
     daemon_overhead,
     effective_requests,
     is_extended,
-    pod_skip_reason,
+    pinned_pods,
     reschedulable_pods,
     total_requests,
 )
@@ -105,7 +104,7 @@ def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | N
     For example, a local volume can tie a Pod to the old node.
     """
     # A Pod that is pinned to the old node counts only if its volumes rule out every new node.
-    for pod in (item for item in pods if pod_skip_reason(item) is PodSkipReason.NODE_PINNED):
+    for pod in pinned_pods(pods):
         volumes_only = Pod(
             pod.name, pod.namespace, tolerations=(Toleration(),), volumes=pod.volumes
         )

@@ -131,4 +131,4 @@ def _is_overdue(claim: Claim, policy: Policy, now: datetime) -> bool:
     # Karpenter gives a node as long to register as the default limit.
     if not claim.registered:
         timeout = min(timeout, DEFAULT_POLICY.ready_timeout)
-    return (claim.deleting_since or now) - claim.created >= _SHARE_OF_TIMEOUT * timeout
+    return claim.drain_start(now) - claim.created >= _SHARE_OF_TIMEOUT * timeout

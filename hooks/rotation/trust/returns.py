@@ -137,7 +137,7 @@ def returns_in_progress(view: View) -> Iterator[Return]:
     for claim, move in moves_in_progress(view):
         if move.returned is None:
             continue
-        failed = (each.key for each in move.workloads if each.has_failed)
+        failed = (each.key for each in move.failed_workloads)
         record = view.pool.lane_of(claim.name).record
         # The Pods that have gone back may have shown since that the successor was not at fault.
         is_cleared = all(each.points_to is Cause.WORKLOAD for each in move.failures)

@@ -61,9 +61,7 @@ def _is_healing(view: View) -> bool:
 
 def _workloads_in_move(reader: Reader, lane: Lane) -> list[Workload]:
     """Return the workloads of the lane's move, while that is running."""
-    claim = (
-        remaining_claim(reader, lane.claim) if lane.moves_first and lane.delete_decided else None
-    )
+    claim = remaining_claim(reader, lane.claim) if lane.is_moving else None
     if claim is None or claim.progress.ended:
         return []
     return [each.workload for each in claim.progress.workloads]
@@ -73,9 +71,7 @@ def _left_behind(view: View) -> list[Pod]:
     listed = (
         pod for each in _DETACHED for pod in view.reader.active_pods(None, each, WHOLE_LIST_LIMIT)
     )
-    return [
-        pod for pod in listed if pod.detached and not pod.deleting and not _is_needed(view, pod)
-    ]
+    return [pod for pod in listed if pod.stays_detached and not _is_needed(view, pod)]
 
 
 def _is_needed(view: View, pod: Pod) -> bool:

@@ -7,10 +7,9 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped, format_timestamp
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import STARTING_REASONS, Pod
+from hooks.rotation.model.pods import FINISHED_PHASES, STARTING_REASONS, Pod
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.selectors import matches
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 _PATIENCE_WITH_ERROR: Final = timedelta(minutes=5)
 """How long a Pod may fail to start, as in ImagePullBackOff. The kubelet retries within this time."""
@@ -37,7 +36,7 @@ def is_expected_to_finish(pod: Pod, now: datetime) -> bool:
 def is_awaited(jobs: Jobs, pod: Pod, now: datetime) -> bool:
     """Return whether the Pod is unfinished, and runs to completion or matches ``podSelector``."""
     # A Pod that tolerates Karpenter's taint is not evicted. It still counts, because it dies with the node.
-    if pod.phase in FINISHED_PHASES or pod.deleting:
+    if pod.is_leaving:
         return False
     if _stays_with_its_node(pod):
         return False
@@ -49,7 +48,7 @@ def is_awaited(jobs: Jobs, pod: Pod, now: datetime) -> bool:
 
 def _stays_with_its_node(pod: Pod) -> bool:
     # Even a broad selector must not match these Pods.
-    return pod.is_daemon or pod.mirror or pod.surge_for is not None
+    return pod.belongs_to_its_node or pod.surge_for is not None
 
 
 def cut_short_until(pod: Pod, claim: Claim) -> datetime:

@@ -22,7 +22,7 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.move.ties import tied_pods
-from hooks.rotation.successor.pod_requests import reschedulable_pods, total_requests
+from hooks.rotation.successor.pod_requests import daemon_pods, reschedulable_pods, total_requests
 from hooks.rotation.successor.requirements import conflicting_requirement
 
 MAX_DIVISOR: Final = 16
@@ -90,7 +90,7 @@ def _later_pods(
         reschedulable_pods(pods), key=lambda p: (p.key not in movable, p.critical, p.key)
     )
     limits = {name: size * _USABLE_SHARE / divisor for name, size in node.allocatable.items()}
-    taken = [*(pod for pod in pods if pod.is_daemon), *queue[:1]]
+    taken = [*daemon_pods(pods), *queue[:1]]
     later: list[str] = []
     for pod in queue[1:]:
         requests = total_requests((*taken, pod))

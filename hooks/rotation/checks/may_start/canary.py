@@ -105,10 +105,9 @@ def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
     Every lane waits for a canary. A canary in turn waits for Pods that other lanes have moved, because those
     Pods may have landed on the unproven revision too.
     """
-    canary = own.canary
-    is_decided_canary = canary is not None and own.delete_decided
+    is_decided_canary = own.record.canary and own.delete_decided
     # A forceful fallback has no time to wait for a rotation that is no canary.
-    is_surging_canary = canary is not None and canary.surge
+    is_surging_canary = own.record.canary and own.record.surge
     for lane in pool.other_lanes(own):
         record = lane.verifying
         if record is not None and (record.canary or (is_surging_canary and record.pending)):

@@ -47,7 +47,7 @@ def _end_of_own_head_start(rotation: Running, now: datetime) -> datetime:
     if not any(map(_is_recreated_late, rotation.lane.record.workloads)):
         return ALWAYS
     # The request can show the state before it shows the deletion.
-    return min(claim.deleting_since or now, now) + HEAD_START
+    return min(claim.drain_start(now), now) + HEAD_START
 
 
 def _is_recreated_late(workload: Workload) -> bool:

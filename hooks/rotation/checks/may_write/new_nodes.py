@@ -71,8 +71,7 @@ def has_launched_node(obs: Observation, old: Claim) -> bool:
     # A node that is lost, or that another rotation has taken, still shows that Karpenter can launch nodes.
     for claim in obs.all_claims:
         starting = not claim.initialized and not claim.deleting
-        launched = claim.instance_type or claim.node_name
-        if launched and (starting or created_during_attempt(claim, old)):
+        if claim.is_launched and (starting or created_during_attempt(claim, old)):
             return True
     return False
 

@@ -19,7 +19,7 @@ from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, ListTooLongError
 from hooks.rotation.model.records import Broken, VerificationRecord, Workload
-from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
+from hooks.rotation.model.verdicts import Cause, State, Verdict
 from hooks.rotation.state.records import recovery_deadline
 from hooks.rotation.trust.verify.review import Setback
 from hooks.rotation.trust.verify.successor import with_successor
@@ -41,8 +41,7 @@ def has_pod_with_time_left(
 def _deserves_more_time(verdict: Verdict, safety: Safety) -> bool:
     has_long_probe = verdict.pod.probe_time > safety.recovery_timeout
     # Only a single crash has time left by now, and it may not repeat.
-    is_running_again = verdict.sign is Sign.CRASHING and verdict.pod.ready
-    return is_running_again or (verdict.state is State.STARTING and has_long_probe)
+    return verdict.is_running_again or (verdict.state is State.STARTING and has_long_probe)
 
 
 def judge_overdue(

@@ -49,7 +49,7 @@ def _awaits_only_slow_workloads(verification: Verification) -> bool:
     if record.waiting or record.phase is VerificationPhase.SOAKING:
         return False
     # A canary runs alone. Without a surge, only the recovery shows that the capacity is back.
-    if record.canary or not record.surge:
+    if record.needs_proof:
         return False
     if verification.now < may_wait_from(verification.policy, verification.completed):
         return False

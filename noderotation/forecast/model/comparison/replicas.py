@@ -10,11 +10,10 @@ from hooks.rotation.checks.may_move.budgets import is_operator_managed, is_role_
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.eviction import refuses_eviction
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import FINISHED_PHASES, Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Workload
 from hooks.rotation.state.workloads import workloads_of
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 from noderotation.forecast.model.engine.evictions import POD_START
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.movable import usual_start_time

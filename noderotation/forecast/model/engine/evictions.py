@@ -21,10 +21,10 @@ from hooks.rotation.checks.may_move.jobs import is_expected_to_finish
 from hooks.rotation.model.durations import NEVER, add_clamped, known
 from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import FINISHED_PHASES, Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.policy.schedule import duration_or_none
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.job_ends import expected_end, protection_period
 from noderotation.forecast.model.engine.new_capacity import PodRank, rank_of

@@ -6,9 +6,8 @@ from functools import cached_property
 from typing import Any
 
 from hooks.rotation.health.controllers import workload_of
-from hooks.rotation.model.pods import Budget, Controller, Pod
+from hooks.rotation.model.pods import FINISHED_PHASES, Budget, Controller, Pod
 from hooks.rotation.model.selectors import NO_PODS, Selector, matches
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 type _Label = tuple[str, str]
 type ControllerKey = tuple[str, str, str]

@@ -22,12 +22,11 @@ from hooks.rotation.checks.may_move.jobs import cut_short_until
 from hooks.rotation.checks.may_move.lasting import LASTING
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import pdb_selects_pod
+from hooks.rotation.model.pods import FINISHED_PHASES, pdb_selects_pod
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.calendar import calendar_of
 from hooks.rotation.policy.last_chance import Queued, last_chances
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 from noderotation.forecast.model.engine.closing import ClosingPredictor
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.job_ends import expected_end

@@ -5,10 +5,9 @@ from datetime import datetime
 
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.health.verdict import Terms, judge
-from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import FINISHED_PHASES, Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.verdicts import State
 from hooks.rotation.state.workloads import workloads_of
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 from noderotation.forecast.model.engine.evictions import STILL_STARTING
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.nodes import workloads_in_motion

@@ -78,7 +78,7 @@ def _examine(fleet: Fleet, claim: Claim, now: datetime) -> DrainingNode:
     lasting = [pod for pod in pods if not (pod.runs_to_completion or pod.deleting)]
     guards = sorted({guard for pod in lasting for guard in _guards(pod, budgets, now)})
     blockers = describe_blocking_pods(pods, budgets, now)
-    duration = elapsed(claim.deleting_since or now, now)
+    duration = elapsed(claim.drain_start(now), now)
     # A drain that waits only for protected Jobs or for a slow shutdown ends by itself.
     is_stopping = any(now < pod.ends_by < NEVER for pod in pods)
     only_waits = not guards and (is_stopping or bool(blockers))
