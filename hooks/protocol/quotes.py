@@ -16,6 +16,9 @@ _URL_AND_QUERY: Final = re.compile(r'(://[^\s"?#]*)(?:[?#][^\s"]*(?<![:,;\\]))?'
 
 def without_credentials(message: str) -> str:
     """Return the message without the user, the query and the fragment of each URL."""
+    # Nearly no message has a URL, and the patterns would be tried at each of its characters.
+    if "://" not in message:
+        return message
     return _URL_AND_QUERY.sub(r"\1", _USER.sub("", message))
 
 

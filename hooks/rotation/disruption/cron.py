@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from datetime import UTC, date, datetime, time
+from functools import lru_cache
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
@@ -84,6 +85,7 @@ class Cron(NamedTuple):
         return day.month in self.months and (is_named or not (self.dates or self.weekdays))
 
 
+@lru_cache(maxsize=256)
 def parse_cron(text: str) -> Cron:
     """Return the schedule, or raise ValueError with a sentence that says what to write instead."""
     fields = _SHORTHANDS.get(text.strip(), text).lower().split()
