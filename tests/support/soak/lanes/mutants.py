@@ -43,7 +43,7 @@ BROKEN_PROMISES = (
         "never two nodes with Pods under one budget",
         "one_rotation_per_workload",
         "rotation/state/workloads",
-        "for budget in budgets if pdb_selects_pod(budget, pod)}",
+        "for budget in budgets_selecting(budgets, pod)}",
         "for budget in ()}",
     ),
     _without(
