@@ -1,6 +1,8 @@
 """A sync sends each read once."""
 
+import weakref
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -23,3 +25,11 @@ def test_pods_of_one_namespace_share_the_read_of_a_volume(monkeypatch: pytest.Mo
     pods = [Pod("a", namespace="shop"), Pod("b", namespace="shop"), Pod("c", namespace="mail")]
     assert [reader.volume(pod, Volume("data")).driver for pod in pods] == ["shop", "shop", "mail"]
     assert read == ["shop/a", "mail/c"]
+
+
+def test_a_reader_is_freed_without_the_garbage_collector() -> None:
+    reader = CachingReader(Mock())
+    assert reader.once(lambda _, asked: asked, 7) == 7
+    watched = weakref.ref(reader)
+    del reader
+    assert watched() is None
