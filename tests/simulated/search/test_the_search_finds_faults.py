@@ -155,7 +155,7 @@ def test_a_fault_is_found(mutant: str, monkeypatch: pytest.MonkeyPatch, tmp_path
     assert again_broken.startswith(promise) if alone else again_broken in trace.promise
 
 
-def _no_hazards(*_any: object) -> list[object]:
+def _no_hazards(*_any: object, **_named: object) -> list[object]:
     return []
 
 
@@ -252,8 +252,8 @@ def _any_ready_pod(_write: object, _old_node: str, _uid: str, pod: Any) -> bool:
     return bool(pod.ready)
 
 
-def _counted_as_ready(*fields: Any) -> PodToEvict:
-    return PodToEvict(*fields)._replace(was_ready=True)
+def _counted_as_ready(*fields: Any, **named: Any) -> PodToEvict:
+    return PodToEvict(*fields, **named)._replace(was_ready=True)
 
 
 def _awaits_replacement(rotation: MovingRotation) -> bool:
