@@ -7,10 +7,10 @@ schedules backwards from the deadlines, and says how long each node can wait.
 from bisect import insort
 from collections import deque
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import IntEnum
 from heapq import heappop, heappush, heapreplace
+from itertools import repeat
 from typing import NamedTuple
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
@@ -27,8 +27,7 @@ class Priority(IntEnum):
     TOO_LATE = 2
 
 
-@dataclass(frozen=True, slots=True)
-class Demand:
+class Demand(NamedTuple):
     """What the rotation of one NodeClaim needs from the maintenance windows."""
 
     name: str
@@ -123,17 +122,12 @@ class _WorkloadTurns:
         # Each waiting node gets a later time than the one before it. Otherwise all would ask at every turn.
         taken = self._reserved if node.name in self._asked else self._promised
         self._asked.add(node.name)
-        turn = at
-        # A node has dozens of workloads, and a call of `max` for each would take most of a plan's time.
-        for name in node.workloads:
-            if name in taken and taken[name] > turn:
-                turn = taken[name]
-        turn = self._time.first_open(turn)
+        turn = self._time.first_open(max(at, *map(taken.get, node.workloads, repeat(at))))
         # A node whose turn comes too late still keeps others from overtaking it.
         end = add_clamped(turn, node.lane_time) if turn <= node.latest else min(turn, node.expiry)
         promised = self._promised
         for name in node.workloads:
-            if name not in promised or promised[name] < end:
+            if promised.get(name, ALWAYS) < end:
                 promised[name] = end
         if turn == at:
             for name in node.workloads:
@@ -155,10 +149,7 @@ def latest_starts(
     workloads = dict[str, datetime]()
     starts = {}
     for each in reversed(demands):
-        taken = lanes[-1]
-        for name in each.workloads:
-            if name in workloads and workloads[name] < taken:
-                taken = workloads[name]
+        taken = min((lanes[-1], *map(workloads.get, each.workloads, repeat(NEVER))))
         latest = min(each.latest, add_clamped(taken, -each.lane_time))
         if (start := time.last_open(latest, reserve)) is not None:
             lanes.pop()

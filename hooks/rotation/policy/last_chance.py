@@ -7,8 +7,8 @@ deadline never has a last chance.
 
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
@@ -27,8 +27,7 @@ from hooks.rotation.policy.timetable import last_start
 from hooks.rotation.policy.windows import OpenTime, window_figures
 
 
-@dataclass(frozen=True, slots=True)
-class Queued:
+class Queued(NamedTuple):
     """A NodeClaim that waits for its rotation."""
 
     claim: Claim
@@ -46,7 +45,7 @@ def taking_turns(queue: Sequence[Queued]) -> list[Queued]:
     """Return the queue with its shared workloads in the form that :mod:`.capacity` can schedule."""
     turns = in_turns(each.workloads for each in queue)
     return [
-        each if own is each.workloads else replace(each, workloads=own)
+        each if own is each.workloads else each._replace(workloads=own)
         for each, own in zip(queue, turns, strict=True)
     ]
 

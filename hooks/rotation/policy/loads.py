@@ -27,9 +27,11 @@ def loads_of(claims: Sequence[Claim], known: Mapping[str, Queued]) -> list[Queue
 
     A node that was not read is assumed to be like the last known node before it, if that node is near.
     """
+    distance = _distance(claims)
+    if distance == 1:
+        return [known[claim.name] for claim in claims if claim.name in known]
     # A workload that runs on only one known node is probably not on any other node.
     shared = shared_workloads(known.values())
-    distance = _distance(claims)
     loads = []
     for position, claim in enumerate(claims):
         load = known.get(claim.name)

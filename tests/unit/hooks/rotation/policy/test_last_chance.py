@@ -146,4 +146,4 @@ def test_a_last_chance_begins_earlier_if_a_slow_rival_would_take_the_last_lane()
 def test_a_node_whose_pods_can_be_evicted_takes_the_usual_time_and_the_recovery_timeout() -> None:
     first, second = queued("a", "10T21:00"), queued("b", "10T21:00")
     assert begins(EVENINGS, first, second) == ["10T20:10", "10T20:34"]
-    assert begins(EVENINGS, replace(first, evictable=True), second) == ["10T20:12", "10T20:34"]
+    assert begins(EVENINGS, first._replace(evictable=True), second) == ["10T20:12", "10T20:34"]
