@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Final, NamedTuple
 
 from hooks import names
-from hooks.rotation.model.pods import Controller, Owner, Pod
+from hooks.rotation.model.pods import Controller, Owner, Pod, once_per_pod
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Selector
@@ -51,6 +51,7 @@ class _Family(NamedTuple):
     """The name of the ReplicaSet through which the owner was found."""
 
 
+@once_per_pod
 def workload_of(pod: Pod) -> Workload | None:
     """Return the controller that recreates the Pod, or None for a Pod without a controller.
 
@@ -138,6 +139,7 @@ def is_restarted(reader: Reader, workload: Workload, pods: Iterable[Pod]) -> boo
     return deployment is not None and any(pod.uid == deployment.replaced_pod for pod in pods)
 
 
+@once_per_pod
 def runs_rotations(pod: Pod) -> bool:
     """Return whether the Pod belongs to Metacontroller or to noderotation."""
     workload = workload_of(pod)

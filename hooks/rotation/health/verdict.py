@@ -32,7 +32,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped, known
-from hooks.rotation.model.pods import STARTING_REASONS, Pod
+from hooks.rotation.model.pods import STARTING_REASONS, Pod, once_per_pod
 from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
 
 MAX_STARTUP: Final = timedelta(hours=3)
@@ -91,7 +91,7 @@ class Terms:
 
 def judge(pod: Pod, now: datetime, terms: Terms) -> Verdict:
     """Return whether the Pod is healthy, starting or failing, since when, and what the cause points to."""
-    sign = _sign_of(pod, now, terms)
+    sign = sign_of(pod, now, terms)
     if sign is Sign.READY:
         return Verdict(pod, State.HEALTHY, sign, pod.last_change, NEVER)
     since = known(_troubled_since(pod, sign)) or now
@@ -104,7 +104,8 @@ def judge(pod: Pod, now: datetime, terms: Terms) -> Verdict:
 # --- The sign. The first rule that applies is the reason for the verdict. ---
 
 
-def _sign_of(pod: Pod, now: datetime, terms: Terms) -> Sign:
+def sign_of(pod: Pod, now: datetime, terms: Terms) -> Sign:
+    """Return the reason for the Pod's verdict."""
     if not pod.has_status:
         return Sign.NO_STATUS
     if not pod.node_name:
@@ -247,6 +248,7 @@ def is_unsteady(
     return now - pod.ready_since < timeout and startup_time(pod) is None
 
 
+@once_per_pod
 def startup_time(pod: Pod) -> timedelta | None:
     """Return how long a Ready Pod took to become Ready once it had a node, or None if that is unknown.
 

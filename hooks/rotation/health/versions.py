@@ -9,13 +9,14 @@ from hashlib import sha256
 from typing import Final
 
 from hooks.rotation.health.controllers import version_of, workload_of
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import Pod, once_per_pod
 from hooks.rotation.model.records import VerificationRecord, Workload
 
 _HASH_LENGTH: Final = 6
 """The number of hex digits in a hash. A collision only makes one more Pod count as a moved one."""
 
 
+@once_per_pod
 def version_hash(pod: Pod) -> str:
     """Return a short hash of the Pod's workload and template. Hashes keep the annotations small."""
     workload = workload_of(pod)

@@ -6,7 +6,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.health.controllers import ROLLOUT_HASH_LABEL
 from hooks.rotation.health.groups import group_labels
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import Pod, once_per_pod
 
 _HASH_LENGTH: Final = 8
 """The number of hex digits in a workload's hash. A collision only makes one rotation wait for another."""
@@ -19,6 +19,7 @@ def workload_key(pod: Pod) -> str:
     return short_hash(controller_name(pod) if group is None else group_name(pod, group))
 
 
+@once_per_pod
 def controller_name(pod: Pod) -> str:
     """Return the name of the Pod's controller, with its namespace and kind."""
     # Remove the revision suffix, so that all ReplicaSets of a Deployment count as one workload.

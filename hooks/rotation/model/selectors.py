@@ -49,7 +49,7 @@ def _expression_matches(expression: Requirement, labels: Mapping[str, str]) -> b
 
 def matches(selector: Selector, labels: Mapping[str, str]) -> bool:
     """Return whether ``labels`` satisfy all ``matchLabels`` and ``matchExpressions`` of the selector."""
-    return all(labels.get(key) == value for key, value in selector.match_labels) and all(
+    return labels.items() >= set(selector.match_labels) and all(
         _expression_matches(expression, labels) for expression in selector.match_expressions
     )
 

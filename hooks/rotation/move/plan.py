@@ -8,7 +8,7 @@ from typing import Final
 from hooks.rotation.health.controllers import REVISION_HASH_LABEL, controller_of, read_workloads
 from hooks.rotation.health.departures import Departure
 from hooks.rotation.health.recovery import startup_allowance
-from hooks.rotation.health.verdict import MAX_STARTUP, is_unsteady, time_needed_to_start
+from hooks.rotation.health.verdict import MAX_STARTUP, Terms, is_unsteady, time_needed_to_start
 from hooks.rotation.health.versions import version_hash, workload_hash
 from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.eviction import refusing_budgets
@@ -45,6 +45,7 @@ def plan_workloads(
     seen: set[str] = set()
     refused: set[str] = set()
     moving = {pod.key for pod in pods}
+    terms = Terms(patience)
     for pod in pods:
         if pod.key in seen:
             continue
@@ -61,7 +62,7 @@ def plan_workloads(
         seen |= keys
         # A workload that has been deleted has no Pods.
         if own:
-            ready = sum(is_counted(each, pod.node_name, patience, now) for each in members.pods)
+            ready = sum(is_counted(each, pod.node_name, terms, now) for each in members.pods)
             counted = workload._replace(ready=max(members.ready_elsewhere + ready, 1))
             neighbours = (each for each in members.pods if each.node_name == pod.node_name)
             staying = (

@@ -17,7 +17,7 @@ from hooks.rotation.health.controllers import (
     read_pods,
 )
 from hooks.rotation.health.revisions import claim_of_node
-from hooks.rotation.health.verdict import Terms, judge
+from hooks.rotation.health.verdict import Terms, sign_of
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import MoveState, MovingWorkload
@@ -176,12 +176,10 @@ def _nodes_to_read(
         yield from successors_in_use(reader)
 
 
-def is_counted(pod: Pod, old_node: str, timeout: timedelta, now: datetime) -> bool:
+def is_counted(pod: Pod, old_node: str, terms: Terms, now: datetime) -> bool:
     """Return whether a Pod that is no replacement counts among its workload's Ready Pods."""
     # Every Ready Pod of the old node is moved and awaited, even between two crashes.
-    return pod.ready and (
-        pod.node_name == old_node or not judge(pod, now, Terms(timeout)).sign.is_error
-    )
+    return pod.ready and (pod.node_name == old_node or not sign_of(pod, now, terms).is_error)
 
 
 def read_progress(
@@ -251,7 +249,7 @@ def _read_workload(
         record = _with_time_to_stop(reader, record, old_node, now)
     replacements = [judge_replacement(pod, move, record, timeout, now) for pod in new]
     ready = members.surely_ready_elsewhere(now) + sum(each.is_healthy for each in replacements)
-    unready = [pod for pod in others if not is_counted(pod, old_node, timeout, now)]
+    unready = [pod for pod in others if not is_counted(pod, old_node, Terms(timeout), now)]
     ready += len(others) - len(unready)
     of_other_moves: list[Pod] = []
     failed_unmoved = 0

@@ -11,7 +11,7 @@ from enum import StrEnum
 from fractions import Fraction
 from typing import Final
 
-from hooks.rotation.model.pods import FINISHED_PHASES, Container, Pod, is_node_pinned
+from hooks.rotation.model.pods import FINISHED_PHASES, Container, Pod, is_node_pinned, once_per_pod
 from hooks.rotation.model.quantity import Quantity, Resources
 
 PODS_RESOURCE: Final = "pods"
@@ -186,6 +186,7 @@ def sum_resources(amounts: Iterable[Resources]) -> Resources:
     return {name: result[name] for name in sorted(result) if result[name] != Fraction(0)}
 
 
+@once_per_pod
 def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
     """Return why a Pod needs no capacity elsewhere when its node is drained, or None if it needs some."""
     # A terminating Pod of a StatefulSet needs capacity, because its replacement is created only after
