@@ -222,7 +222,8 @@ class SimulatedCluster(CachingReader):
         self.unscheduled_pods = lambda *_: ()
 
     def _pool(self, name: str) -> Pool | None:
-        return next((pool for pool in self._pools() if pool.name == name), None)
+        simulated = self.simulated_pools.get(name)
+        return None if simulated is None else simulated.pool
 
     def _pools(self) -> tuple[Pool, ...]:
         return tuple(each.pool for each in self.simulated_pools.values())
