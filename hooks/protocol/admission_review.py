@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Annotated, Any, Final, Literal, NotRequired, TypedDict
 
-from pydantic import Field, TypeAdapter
+from pydantic import Field
 
 from hooks import names
 from hooks.drain.model import Review
@@ -114,9 +114,6 @@ class AnswerableShape(TypedDict):
     request: AnswerableRequest
 
 
-_REVIEW: Final = TypeAdapter(ReviewShape)
-
-
 def parse_review(body: bytes) -> AdmissionRequest:
     """Parse the AdmissionReview in the body of a request to ``/admission/eviction``.
 
@@ -124,7 +121,7 @@ def parse_review(body: bytes) -> AdmissionRequest:
     UID. Any other validation error is returned in the ``review`` field of the result.
     """
     try:
-        shape = from_bytes(_REVIEW, body)
+        shape = from_bytes(ReviewShape, body)
     except ShapeError as error:
         return _parse_invalid_review(body, error)
     request = shape["request"]

@@ -26,6 +26,7 @@ from hooks.drain.nodes import CORDON
 from hooks.protocol import core, placement
 from hooks.protocol.apps_shapes import (
     DeploymentShape,
+    DeploymentSyncShape,
     EvictedPodShape,
     EvictedPodSpec,
     OwnerReferenceShape,
@@ -34,7 +35,7 @@ from hooks.protocol.apps_shapes import (
     TemplateShape,
 )
 from hooks.protocol.common_fields import READY, is_condition_true, replica_failure, transition_time
-from hooks.protocol.validation import from_object
+from hooks.protocol.validation import from_bytes, from_object
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.selectors import format_selector, matches
@@ -102,6 +103,16 @@ def parse_replica_set(value: object) -> ReplicaSet:
 def parse_deployment(value: object) -> Deployment:
     """Parse a Deployment, or raise ShapeError if ``value`` is not a valid Deployment."""
     return deployment_from(from_object(DeploymentShape, value))
+
+
+def parse_deployment_sync(body: bytes) -> Deployment:
+    """Return the Deployment in the body of Metacontroller's request to ``/sync/deployment``.
+
+    The DecoratorController ``graceful-drain`` has neither attachments nor related objects. Raises
+    ShapeError, with the path of the invalid field, if the body does not match the schema. Recorded
+    requests are in tests/fixtures/recorded/deployment-rollout.jsonl.gz.
+    """
+    return deployment_from(from_bytes(DeploymentSyncShape, body)["object"])
 
 
 def deployment_from(shape: DeploymentShape) -> Deployment:

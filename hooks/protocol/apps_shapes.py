@@ -7,7 +7,7 @@ from typing import Annotated, NotRequired, TypedDict
 
 from pydantic import AliasPath, ConfigDict, Field, StrictBool, StrictInt, with_config
 
-from hooks.protocol.common_fields import ConditionDetail, Name
+from hooks.protocol.common_fields import ConditionDetail, Name, ObjectShape
 from hooks.protocol.core_shapes import (
     Mounts,
     PodAffinity,
@@ -61,12 +61,8 @@ class EvictedPodSpec(TypedDict, total=False):
     ]
 
 
-class EvictedPodShape(TypedDict):
-    """The schema of a Pod that is being evicted."""
-
-    metadata: WorkloadMeta
-    spec: NotRequired[EvictedPodSpec | None]
-    status: NotRequired[EvictedPodStatus | None]
+EvictedPodShape = ObjectShape[WorkloadMeta, EvictedPodSpec, EvictedPodStatus]
+"""The schema of a Pod that is being evicted."""
 
 
 @with_config(ConfigDict(extra="allow"))
@@ -97,11 +93,8 @@ class ReplicaSetSpec(TypedDict, total=False):
     template: TemplateShape | None
 
 
-class ReplicaSetShape(TypedDict):
-    """The schema of a ReplicaSet."""
-
-    metadata: WorkloadMeta
-    spec: NotRequired[ReplicaSetSpec | None]
+ReplicaSetShape = ObjectShape[WorkloadMeta, ReplicaSetSpec, object]
+"""The schema of a ReplicaSet."""
 
 
 class RollingUpdateShape(TypedDict, total=False):
@@ -141,9 +134,11 @@ class DeploymentStatus(TypedDict, total=False):
     conditions: list[ConditionDetail] | None
 
 
-class DeploymentShape(TypedDict):
-    """The schema of a Deployment."""
+DeploymentShape = ObjectShape[WorkloadMeta, DeploymentSpec, DeploymentStatus]
+"""The schema of a Deployment."""
 
-    metadata: WorkloadMeta
-    spec: NotRequired[DeploymentSpec | None]
-    status: NotRequired[DeploymentStatus | None]
+
+class DeploymentSyncShape(TypedDict):
+    """The schema of the sync request that Metacontroller sends for a Deployment."""
+
+    object: DeploymentShape

@@ -27,6 +27,20 @@ A quantity is a string such as ``1.5Gi``, or a plain number where a CRD declares
 """
 
 
+class ObjectShape[Meta, Spec, Status](TypedDict):
+    """The schema of a Kubernetes object whose ``spec`` and ``status`` may be missing."""
+
+    metadata: Meta
+    spec: NotRequired[Spec | None]
+    status: NotRequired[Status | None]
+
+
+class NamedMeta(TypedDict):
+    """The ``metadata`` of an object, of which only ``name`` is read."""
+
+    name: Name
+
+
 class ConditionShape(TypedDict):
     """An entry of ``status.conditions``, with only its type and status."""
 

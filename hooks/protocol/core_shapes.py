@@ -13,6 +13,7 @@ from hooks import names
 from hooks.protocol.common_fields import (
     ConditionDetail,
     Name,
+    ObjectShape,
     OwnerShape,
     Quantities,
     RequirementShape,
@@ -75,12 +76,8 @@ class NodeStatus(TypedDict, total=False):
     conditions: list[ConditionDetail] | None
 
 
-class NodeShape(TypedDict):
-    """The schema of a Node."""
-
-    metadata: ObjectMeta
-    spec: NotRequired[NodeSpec | None]
-    status: NotRequired[NodeStatus | None]
+NodeShape = ObjectShape[ObjectMeta, NodeSpec, NodeStatus]
+"""The schema of a Node."""
 
 
 class ResourcesShape(TypedDict, total=False):
@@ -346,12 +343,8 @@ class PodStatus(ResourceStatus, total=False):
     conditions: list[ConditionDetail] | None
 
 
-class PodShape(TypedDict):
-    """The schema of a Pod."""
-
-    metadata: ObjectMeta
-    spec: NotRequired[PodSpec | None]
-    status: NotRequired[PodStatus | None]
+PodShape = ObjectShape[ObjectMeta, PodSpec, PodStatus]
+"""The schema of a Pod."""
 
 
 class PodTemplate(TypedDict):
@@ -393,9 +386,5 @@ class PDBStatus(TypedDict, total=False):
     conditions: list[ConditionDetail] | None
 
 
-class PDBShape(TypedDict):
-    """The schema of a PodDisruptionBudget."""
-
-    metadata: ObjectMeta
-    spec: NotRequired[PDBSpec | None]
-    status: NotRequired[PDBStatus | None]
+PDBShape = ObjectShape[ObjectMeta, PDBSpec, PDBStatus]
+"""The schema of a PodDisruptionBudget."""

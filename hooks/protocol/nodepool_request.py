@@ -9,19 +9,18 @@ Recorded requests are in tests/fixtures/recorded.
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Annotated, Final, TypedDict
+from typing import Annotated, TypedDict
 
-from pydantic import Field, TypeAdapter
+from pydantic import Field
 
 from hooks import names
-from hooks.protocol.claim_shapes import ClaimShape
-from hooks.protocol.common_fields import Name
+from hooks.protocol.common_fields import NamedMeta
 from hooks.protocol.core import node_from, pod_from
 from hooks.protocol.core_shapes import NodeShape, PodShape
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.heartbeat import Heartbeat, StatusShape, latest_heartbeat
 from hooks.protocol.karpenter import claim_from, pool_from
-from hooks.protocol.karpenter_shapes import PoolShape
+from hooks.protocol.karpenter_shapes import ClaimShape, PoolShape
 from hooks.protocol.policy import PolicyShape, policy_from
 from hooks.protocol.validation import from_bytes
 from hooks.rotation.model.nodepool import Pool
@@ -76,12 +75,6 @@ class SyncShape(TypedDict):
     related: Related
 
 
-class NamedMeta(TypedDict):
-    """The ``metadata`` of an object, of which only ``name`` is read."""
-
-    name: Name
-
-
 class NamedShape(TypedDict):
     """The schema of a Kubernetes object of which only ``metadata.name`` is read."""
 
@@ -94,10 +87,6 @@ class CustomizeShape(TypedDict):
     parent: NamedShape
 
 
-_SYNC: Final = TypeAdapter(SyncShape)
-_CUSTOMIZE: Final = TypeAdapter(CustomizeShape)
-
-
 def parse_sync(body: bytes) -> SyncRequest:
     """Parse the body of a request to ``/sync/nodepool``.
 
@@ -108,7 +97,7 @@ def parse_sync(body: bytes) -> SyncRequest:
     An invalid annotation value or RotationPolicy raises no error. In the result, the value becomes a
     ``Malformed`` object, and the policy becomes an :class:`InvalidPolicy`.
     """
-    shape = from_bytes(_SYNC, body)
+    shape = from_bytes(SyncShape, body)
     related = shape["related"]
     try:
         pool = pool_from(shape["object"])
@@ -135,7 +124,7 @@ def parse_customize(body: bytes) -> str:
 
     The customize response must depend only on the name, so nothing else is parsed.
     """
-    return from_bytes(_CUSTOMIZE, body)["parent"]["metadata"]["name"]
+    return from_bytes(CustomizeShape, body)["parent"]["metadata"]["name"]
 
 
 def parse_object_map[S, V](

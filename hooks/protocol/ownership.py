@@ -56,3 +56,9 @@ def member_at(value: object, *path: str) -> object:
     for key in path:
         value = value.get(key) if isinstance(value, dict) else None
     return value
+
+
+def dict_at(value: object, *path: str) -> dict[str, Any]:
+    """Return the dictionary at ``path`` in nested mappings, or an empty one if there is none."""
+    member = member_at(value, *path)
+    return member if isinstance(member, dict) else {}

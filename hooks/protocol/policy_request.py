@@ -12,9 +12,9 @@ Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Annotated, Final, NotRequired, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
-from pydantic import Field, OnErrorOmit, TypeAdapter
+from pydantic import Field, OnErrorOmit
 
 from hooks import names
 from hooks.protocol.common_fields import READY
@@ -104,10 +104,6 @@ class PolicyCustomizeShape(TypedDict):
     parent: PolicyShape
 
 
-_SYNC: Final = TypeAdapter(PolicySyncShape)
-_CUSTOMIZE: Final = TypeAdapter(PolicyCustomizeShape)
-
-
 def parse_policy_sync(body: bytes) -> PolicyRequest:
     """Parse the body of a request to ``/sync/rotationpolicy``.
 
@@ -115,7 +111,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
     with an invalid spec raises no error, even if it is the policy being synced. It appears in the
     result as an :class:`InvalidPolicy`.
     """
-    shape = from_bytes(_SYNC, body)
+    shape = from_bytes(PolicySyncShape, body)
     related = shape["related"]
     policy = parse_policy(shape["parent"])
     policies = parse_object_map(
@@ -146,7 +142,7 @@ def parse_policy_customize(body: bytes) -> list[Selector | None]:
 
     A ``nodePoolSelector`` that is missing or invalid is None.
     """
-    policy = parse_policy(from_bytes(_CUSTOMIZE, body)["parent"])
+    policy = parse_policy(from_bytes(PolicyCustomizeShape, body)["parent"])
     if isinstance(policy, Policy) and policy.chooses_pools:
         return [policy.selector, policy.successor_pools]
     return [policy.selector]

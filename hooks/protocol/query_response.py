@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Any, Final, Literal, NotRequired, TypedDict
 
 from hooks.protocol.errors import ShapeError
-from hooks.protocol.validation import adapter_for, from_bytes, from_object
+from hooks.protocol.validation import from_bytes, from_object
 from hooks.rotation.model.holds import QueryResult
 
 _ADVICE_ON_STATUS: Final[Mapping[int, str]] = {
@@ -42,7 +42,7 @@ class QueryResponse(TypedDict):
 def parse_query_response(status: int, body: bytes) -> QueryResult:
     """Return the query's result. Only a complete answer without any series has neither series nor error."""
     try:
-        response = from_bytes(adapter_for(QueryResponse), body)
+        response = from_bytes(QueryResponse, body)
         if response["status"] == "error":
             return QueryResult(error=f"Prometheus reports: {response.get('error', 'an error')}")
         if status == HTTPStatus.OK and (data := response.get("data")):

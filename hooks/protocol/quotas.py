@@ -1,14 +1,10 @@
 """Parsing of ResourceQuotas into what a namespace may still use."""
 
-from typing import NotRequired, TypedDict
+from typing import TypedDict
 
-from hooks.protocol.common_fields import Name, Quantities, parse_quantities
+from hooks.protocol.common_fields import NamedMeta, ObjectShape, Quantities, parse_quantities
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.pods import Quota
-
-
-class _Meta(TypedDict):
-    name: Name
 
 
 class _Spec(TypedDict, total=False):
@@ -21,10 +17,7 @@ class _Status(TypedDict, total=False):
     used: Quantities | None
 
 
-class _Shape(TypedDict):
-    metadata: _Meta
-    spec: NotRequired[_Spec | None]
-    status: NotRequired[_Status | None]
+_Shape = ObjectShape[NamedMeta, _Spec, _Status]
 
 
 def parse_quota(value: object) -> Quota:

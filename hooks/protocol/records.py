@@ -8,55 +8,26 @@ from collections.abc import Mapping
 from dataclasses import fields, is_dataclass
 from datetime import datetime
 from functools import lru_cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from pydantic import ValidationError
 
+from hooks.history.manifests import json_name
+from hooks.protocol.errors import ShapeError
 from hooks.protocol.former_records import FORMER_TRIALS, FORMER_TYPES, Conversion
 from hooks.protocol.validation import adapter_for
-from hooks.rotation.model.disruption import ManagedBudgets
-from hooks.rotation.model.healing import Healing
-from hooks.rotation.model.holds import Hold
-from hooks.rotation.model.images import PullRecord
-from hooks.rotation.model.moves import MoveState, Returns
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.records import (
-    DriftProbe,
-    HealthUnknown,
-    Shortages,
-    Unrecovered,
-    VerificationRecord,
-)
-from hooks.rotation.model.trial import Halt, Trial
-from hooks.rotation.model.urgent import UrgentRequest
+from hooks.rotation.model.trial import Trial
+from hooks.rotation.state.records import Record
 
-# Two functions share these constraints, which type parameters would have to repeat.
-Record = TypeVar(
-    "Record",
-    VerificationRecord,
-    Trial,
-    Halt,
-    Unrecovered,
-    Shortages,
-    DriftProbe,
-    PullRecord,
-    HealthUnknown,
-    Hold,
-    MoveState,
-    Returns,
-    UrgentRequest,
-    Healing,
-    ManagedBudgets,
-)
-
-STORED_YEARS: Final = range(1970, 9000)
+_STORED_YEARS: Final = range(1970, 9000)
 """The years that a stored time may have. The range leaves room to add any duration to the time."""
 
 
-def parse_record(kind: type[Record], text: str | None) -> Record | Malformed | None:  # noqa: UP047
+def parse_record[R: Record](kind: type[R], text: str | None) -> R | Malformed | None:
     """Parse an annotation's value as a record. Return None if it is missing, and ``Malformed`` if invalid."""
     shape: type = kind
-    record: Record | Malformed | None = None if text is None else _parse(shape, text)
+    record: R | Malformed | None = None if text is None else _parse(shape, text)
     return record
 
 
@@ -65,9 +36,12 @@ def parse_record(kind: type[Record], text: str | None) -> Record | Malformed | N
 def _parse(kind: type, text: str) -> Any:  # noqa: ANN401 - the cache cannot be generic
     try:
         record: object = adapter_for(kind).validate_json(text, strict=True)
+        check_stored_times(record, "body")
     except ValidationError:
         return _convert(FORMER_TYPES[kind], text) if kind in FORMER_TYPES else Malformed(text)
-    return record if _has_valid_times(record) else Malformed(text)
+    except ShapeError:
+        return Malformed(text)
+    return record
 
 
 def _convert(conversion: Conversion, text: str) -> Any:  # noqa: ANN401 - each has its own result
@@ -82,18 +56,24 @@ def former_trials(annotations: Mapping[str, object]) -> dict[str, Trial | Malfor
     return {key: _convert(FORMER_TRIALS[key], str(annotations[key])) for key in present}
 
 
-def _has_valid_times(value: object) -> bool:
-    # A named tuple, such as a workload, has no times.
-    if type(value) is tuple:
-        return all(map(_has_valid_times, value))
-    if is_dataclass(value):
-        return all(_has_valid_times(getattr(value, field.name)) for field in fields(value))
-    return not isinstance(value, datetime) or (
-        value.tzinfo is not None and value.year in STORED_YEARS
-    )
-
-
-def valid_record(kind: type[Record], text: str | None) -> Record | None:  # noqa: UP047
+def valid_record[R: Record](kind: type[R], text: str | None) -> R | None:
     """Return the record that ``text`` contains, or None if the annotation is missing or invalid."""
     record = parse_record(kind, text)
     return None if isinstance(record, Malformed) else record
+
+
+def check_stored_times(value: object, path: str) -> None:
+    """Raise ShapeError if a time in the record at ``path`` has no time zone or an implausible year."""
+    if isinstance(value, datetime):
+        if value.tzinfo is None or value.year not in _STORED_YEARS:
+            found = value.isoformat()
+            raise ShapeError(path, f"is {found}, but should be a time like 2026-01-31T02:00:00Z")
+    # A named tuple, such as a workload, has no times.
+    elif isinstance(value, dict) or type(value) is tuple:
+        for key, part in value.items() if isinstance(value, dict) else enumerate(value):
+            check_stored_times(part, f"{path}[{key}]")
+    elif is_dataclass(value):
+        for field in fields(value):
+            part = getattr(value, field.name)
+            if part is not None and not isinstance(part, str | int):
+                check_stored_times(part, f"{path}.{json_name(field.name)}")

@@ -57,7 +57,7 @@ def _conditions(status: PoolStatus, value: str) -> list[ConditionDetail]:
 def _setup_of(pool: PoolShape) -> str:
     template = (pool.get("spec") or {}).get("template") or {}
     parts = (
-        (pool["metadata"].get("annotations") or {}).get("template_hash"),
+        (pool["metadata"].get("annotations") or {}).get("nodepool_hash"),
         # Karpenter's hash leaves the requirements out.
         (template.get("spec") or {}).get("requirements"),
         (pool.get("status") or {}).get("nodeClassObservedGeneration"),

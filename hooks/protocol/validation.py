@@ -14,7 +14,7 @@ from hooks.protocol.errors import MAX_PATH_LENGTH, ShapeError
 _ADAPTERS: Final[dict[type, TypeAdapter[Any]]] = {}
 
 
-def from_bytes[T](adapter: TypeAdapter[T], body: bytes) -> T:
+def from_bytes[T](shape: type[T], body: bytes) -> T:
     """Parse a JSON body and validate it against a schema, skipping fields that the schema does not list.
 
     Raises ShapeError if the body is not JSON or does not match the schema.
@@ -25,7 +25,7 @@ def from_bytes[T](adapter: TypeAdapter[T], body: bytes) -> T:
     # NaN and Infinity are not valid JSON, but the parser tolerates them. This is harmless, because no
     # schema has a floating-point field.
     try:
-        return adapter.validate_json(body)
+        return adapter_for(shape).validate_json(body)
     except ValidationError as error:
         raise _shape_error(error) from None
 

@@ -23,8 +23,7 @@ from hooks.drain.progress import SHORT_RESYNC, Ending, Step, confirm_step, next_
 from hooks.drain.reasons import Stage
 from hooks.drain.writes import PatchDeployment
 from hooks.lru import LRUCache
-from hooks.protocol.apps import parse_deployment, parse_node, parse_pod
-from hooks.protocol.deployment_request import parse_deployment_sync
+from hooks.protocol.apps import parse_deployment, parse_deployment_sync, parse_node, parse_pod
 from hooks.settings import Settings
 from hooks.sync.nodepool import to_seconds
 from hooks.telemetry.drain_metrics import RolloutMetrics

@@ -15,6 +15,7 @@ from pydantic_core import ErrorDetails
 
 from hooks.protocol.manifests import suggestions
 from hooks.protocol.manifests.unknown_fields import Fields, unknown_field_message
+from hooks.protocol.ownership import dict_at
 from hooks.protocol.policy_formats import LABEL_VALUE, LABEL_VALUE_MESSAGE
 from hooks.protocol.validation import format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal
@@ -96,8 +97,6 @@ _EXAMPLES: Final[Mapping[str, str]] = MappingProxyType(
     }
 )
 """A valid value for each field of a RotationPolicy that holds an object or a list of objects."""
-_OFF: Final[Mapping[str, str]] = MappingProxyType({"jobs": "{enabled: false}"})
-"""The value that turns a section off, for each section that is on by default."""
 
 
 def validation_findings(
@@ -138,13 +137,11 @@ def metadata_findings(
     For each such value, yield its path and a problem report (Finding) of severity fatal. ``root`` is
     the path of ``metadata`` in the manifest.
     """
-    parts = metadata if isinstance(metadata, dict) else {}
     for kind, pattern, message in (
         ("labels", _LABEL_VALUE_REGEX, LABEL_VALUE_MESSAGE),
         ("annotations", _ANY_STRING_REGEX, "must be a string"),
     ):
-        values = parts.get(kind)
-        for key, value in values.items() if isinstance(values, dict) else ():
+        for key, value in dict_at(metadata, kind).items():
             # The API server stores a null value as an empty string, which is valid.
             if value is None or (isinstance(value, str) and pattern.fullmatch(value)):
                 continue
@@ -184,7 +181,8 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
 
 
 def _off_hint(field: str) -> str:
-    return f"write `{field}: {_OFF[field]}`" if field in _OFF else "remove the field"
+    # This is the only section that is on by default.
+    return "write `jobs: {enabled: false}`" if field == "jobs" else "remove the field"
 
 
 def _example_hint(field: str) -> str:

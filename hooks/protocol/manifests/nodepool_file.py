@@ -26,7 +26,7 @@ from hooks.protocol.manifests.errors import (
     validation_findings,
 )
 from hooks.protocol.manifests.unknown_fields import Fields, misplaced_field_advice
-from hooks.protocol.ownership import member_at
+from hooks.protocol.ownership import dict_at, member_at
 from hooks.protocol.policy_formats import LABEL_VALUE_MESSAGE
 from hooks.protocol.validation import adapter_for, format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
@@ -96,7 +96,7 @@ def parse_nodepool_file(value: Mapping[str, Any]) -> PoolFile:
         for place, finding in list(check(stored)):
             findings.append(finding)
             _delete_field(stored, place)
-    spec = _dict_at(stored, *_TEMPLATE_SPEC)
+    spec = dict_at(stored, *_TEMPLATE_SPEC)
     defaults = tuple((name, text) for name, text in defaults_of(spec).items() if name not in spec)
     pool = parse_nodepool(stored)
     return PoolFile(pool, (*name_findings(_INVALID, pool.name), *findings), defaults)
@@ -125,19 +125,13 @@ def _without_nulls(value: Mapping[str, Any]) -> Json:
     }
 
 
-def _dict_at(value: Json, *place: str) -> Json:
-    """Return the nested dictionary at the path ``place``, or an empty dictionary if there is none."""
-    member = member_at(value, *place)
-    return member if isinstance(member, dict) else {}
-
-
 def _delete_field(value: Json, place: Location) -> None:
     """Delete the field at the path ``place`` from a manifest.
 
     If the path leads into a list, delete the whole list.
     """
     *parents, last = takewhile(lambda step: isinstance(step, str), place)
-    _dict_at(value, *map(str, parents)).pop(str(last), None)
+    dict_at(value, *map(str, parents)).pop(str(last), None)
 
 
 def _check_misplaced_fields(value: Json) -> Iterator[Finding]:
@@ -147,7 +141,7 @@ def _check_misplaced_fields(value: Json) -> Iterator[Finding]:
     """
     for place, names in _FIELDS.items():
         steps = tuple(place.split(".")) if place else ()
-        for name in _dict_at(value, *steps):
+        for name in dict_at(value, *steps):
             advice = "" if name in names else misplaced_field_advice(name, place, _FIELDS)
             if advice:
                 field = format_field_path((*steps, name))
@@ -157,7 +151,7 @@ def _check_misplaced_fields(value: Json) -> Iterator[Finding]:
 
 def _check_metadata(value: Json) -> Iterator[tuple[Location, Finding]]:
     for place in (("metadata",), ("spec", "template", "metadata")):
-        yield from metadata_findings(_INVALID, _dict_at(value, *place), *place)
+        yield from metadata_findings(_INVALID, dict_at(value, *place), *place)
 
 
 def _check_durations(value: Json) -> Iterator[Finding]:
@@ -166,7 +160,7 @@ def _check_durations(value: Json) -> Iterator[Finding]:
     This function also overwrites each rejected duration in the manifest ``value`` with text that cannot
     be parsed as a duration.
     """
-    spec = _dict_at(value, *_TEMPLATE_SPEC)
+    spec = dict_at(value, *_TEMPLATE_SPEC)
     for name, (pattern, message) in _DURATION_FIELDS.items():
         text = spec.get(name)
         if text is None or (isinstance(text, str) and pattern.fullmatch(text)):
@@ -180,7 +174,7 @@ def _check_durations(value: Json) -> Iterator[Finding]:
 
 def _check_quantities(value: Json) -> Iterator[tuple[Location, Finding]]:
     for place in (("spec", "limits"), ("status", "resources")):
-        for name, amount in _dict_at(value, *place).items():
+        for name, amount in dict_at(value, *place).items():
             try:
                 parse_quantity(amount)
             except ValueError:
@@ -194,7 +188,7 @@ def _check_requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
     For each invalid one, yield the path of the requirement and a problem report. The caller must first
     remove the fields that :func:`_check_schema` rejects, because this function assumes correct types.
     """
-    for index, requirement in enumerate(_dict_at(value, *_TEMPLATE_SPEC).get("requirements", ())):
+    for index, requirement in enumerate(dict_at(value, *_TEMPLATE_SPEC).get("requirements", ())):
         place, operator = (*_TEMPLATE_SPEC, "requirements", index), requirement.get("operator")
         if operator not in _OPERATORS:
             hint = suggestions.choice_hint(operator, _OPERATORS)

@@ -26,7 +26,7 @@ from hooks.rotation.model.records import (
 from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.urgent import UrgentRequest
 
-type _Record = (
+type Record = (
     VerificationRecord
     | Trial
     | Halt
@@ -42,14 +42,15 @@ type _Record = (
     | Healing
     | ManagedBudgets
 )
+"""A value that is stored as JSON in an annotation."""
 
 
-def annotation_or_removal(record: _Record | None) -> str | None:
+def annotation_or_removal(record: Record | None) -> str | None:
     """Return :func:`to_annotation`, or None, which removes the annotation, if there is no record."""
     return None if record is None else to_annotation(record)
 
 
-def to_annotation(record: _Record) -> str:
+def to_annotation(record: Record) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))
 

@@ -7,8 +7,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks.drain.model import Deployment, Owner, Pod, ReplicaSet, Revision, Strategy
-from hooks.protocol.apps import parse_deployment, parse_pod, parse_replica_set, parse_revision
-from hooks.protocol.deployment_request import parse_deployment_sync
+from hooks.protocol.apps import (
+    parse_deployment,
+    parse_deployment_sync,
+    parse_pod,
+    parse_replica_set,
+    parse_revision,
+)
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.parsed import Malformed
 from tests.support.objects.singleton import (
