@@ -11,6 +11,7 @@ import hashlib
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import partial
 from typing import Final
 
 from hooks import names
@@ -133,21 +134,16 @@ def _time_left(view: View) -> timedelta:
     return until - view.terms.now if until else RESYNC
 
 
-def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
-    """Return a function that cancels the eviction webhook's request to roll out a Deployment.
+def _cancel(outcome: Outcome, view: View) -> Step:
+    """Return a Step that tells the sync hook to remove the eviction webhook's request for a rollout.
 
-    That function returns a Step that tells the sync hook to remove the request. ``outcome`` is the reason
-    that logs and metrics report, such as "scaled".
+    ``outcome`` is the reason that logs and metrics report, such as "scaled".
     """
-
-    def build_step(view: View) -> Step:
-        key = f"{view.deployment.uid} {view.tracking.stamp or _invalid_value_id(view)} {outcome}"
-        # If `restarted-at` is invalid, it is unknown whether a rollout was started for it.
-        never_rolled = view.tracking.since is not None and not view.has_rolled
-        withdrawn = format_stamp(view.terms.now) if never_rolled else None
-        return Step(clear=True, ending=Ending(outcome, key), withdrawn_at=withdrawn)
-
-    return build_step
+    key = f"{view.deployment.uid} {view.tracking.stamp or _invalid_value_id(view)} {outcome}"
+    # If `restarted-at` is invalid, it is unknown whether a rollout was started for it.
+    never_rolled = view.tracking.since is not None and not view.has_rolled
+    withdrawn = format_stamp(view.terms.now) if never_rolled else None
+    return Step(clear=True, ending=Ending(outcome, key), withdrawn_at=withdrawn)
 
 
 def _complete(view: View) -> Step:
@@ -221,7 +217,7 @@ def _give_up(view: View) -> Step:
     # The eviction webhook may already have created this Event, so the metrics count this outcome even if
     # the Event exists. A completion or timeout is only counted when its Event is created.
     event = build_event(deployment, names.DRAIN_IMPOSSIBLE, view.tracking.stamp, note, now)
-    return replace(_cancel_with(Outcome.IMPOSSIBLE)(view), announcements=(event,))
+    return replace(_cancel(Outcome.IMPOSSIBLE, view), announcements=(event,))
 
 
 def _end_with_event(view: View, outcome: Outcome, reason: str, note: str) -> Step:
@@ -272,18 +268,18 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(
         Stage.TRACKING_UNREADABLE,
         lambda v: v.tracking.state is State.UNUSABLE,
-        _cancel_with(Outcome.UNREADABLE),
+        partial(_cancel, Outcome.UNREADABLE),
     ),
-    Row(Stage.DELETING, lambda v: v.deployment.deleting, _cancel_with(Outcome.DELETED)),
+    Row(Stage.DELETING, lambda v: v.deployment.deleting, partial(_cancel, Outcome.DELETED)),
     Row(
         Stage.OPTED_OUT,
         lambda v: is_opted_out(v.deployment, v.terms),
-        _cancel_with(Outcome.OPTED_OUT),
+        partial(_cancel, Outcome.OPTED_OUT),
     ),
     Row(
         Stage.NOT_A_SINGLETON,
         lambda v: v.deployment.replicas != 1 and not is_scaling_up_from_one(v.deployment),
-        _cancel_with(Outcome.SCALED),
+        partial(_cancel, Outcome.SCALED),
     ),
     Row(
         Stage.COMPLETED,

@@ -7,7 +7,7 @@ Deployment controller of Kubernetes v1.36.3. See ``pkg/controller/deployment/uti
 
 import re
 from enum import StrEnum
-from typing import Final, NamedTuple
+from typing import Final
 
 from hooks import names
 from hooks.drain.model import Deployment, IntOrPercent, Strategy
@@ -24,25 +24,6 @@ class Obstacle(StrEnum):
     TYPE = "spec.strategy.type"
     SURGE = "spec.strategy.rollingUpdate.maxSurge"
     UNAVAILABLE = "spec.strategy.rollingUpdate.maxUnavailable"
-
-
-class Bounds(NamedTuple):
-    """The maxSurge and maxUnavailable of a rollout, resolved to numbers of Pods."""
-
-    surge: int
-    unavailable: int
-
-
-def resolve_bounds(strategy: Strategy, replicas: int) -> Bounds | None:
-    """Return maxSurge and maxUnavailable as numbers of Pods, or None if either value is invalid."""
-    # As in the Deployment controller, a percentage is rounded up for maxSurge and down for
-    # maxUnavailable.
-    surge = _resolve(strategy.max_surge, replicas, up=True)
-    unavailable = _resolve(strategy.max_unavailable, replicas, up=False)
-    if surge is None or unavailable is None:
-        return None
-    # If both are 0, the rollout could never progress, so maxUnavailable becomes 1.
-    return Bounds(surge, 1 if surge == unavailable == 0 else unavailable)
 
 
 def _obstacle_to_surge(strategy: Strategy, replicas: int, *, paused: bool) -> Obstacle | None:
@@ -70,10 +51,10 @@ def find_obstacle(deployment: Deployment) -> Obstacle | None:
     strategy = deployment.strategy
     if obstacle := _obstacle_to_surge(strategy, deployment.replicas, paused=deployment.paused):
         return obstacle
-    limits = resolve_bounds(strategy, deployment.replicas)
     # With one replica, a maxUnavailable of at least 1 or of 100% lets the Deployment controller remove
     # the only Pod as soon as the new Pod is created.
-    return Obstacle.UNAVAILABLE if limits is None or limits.unavailable else None
+    unavailable = _resolve(strategy.max_unavailable, deployment.replicas, up=False)
+    return None if unavailable == 0 else Obstacle.UNAVAILABLE
 
 
 def exclusive_volume(deployment: Deployment, of_pod: str = "") -> str:
@@ -133,6 +114,8 @@ def is_complete(deployment: Deployment) -> bool:
 
 
 def _resolve(value: IntOrPercent, total: int, *, up: bool) -> int | None:
+    """Return maxSurge or maxUnavailable as a number of Pods, or None if the value is invalid."""
+    # As in the Deployment controller, a percentage is rounded up for maxSurge and down for maxUnavailable.
     value = _DEFAULT_PERCENTAGE if value is None else value
     if isinstance(value, int):
         return value if value >= 0 else None

@@ -16,6 +16,7 @@ from hooks.drain.facts import Facts, is_opted_out
 from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import State, format_stamp
+from hooks.rotation.model.pods import FINISHED_PHASES
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +61,7 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(_POD, Reason.POD_GONE, _ALLOW, lambda f: f.case.pod is None),
     Row(_POD, Reason.ANOTHER_POD, _ALLOW, lambda f: f.is_another_pod),
     Row(_POD, Reason.POD_TERMINATING, _ALLOW, lambda f: f.pod.terminating),
-    Row(_POD, Reason.POD_FINISHED, _ALLOW, lambda f: f.pod.phase in {"Succeeded", "Failed"}),
+    Row(_POD, Reason.POD_FINISHED, _ALLOW, lambda f: f.pod.phase in FINISHED_PHASES),
     Row(_POD, Reason.POD_NOT_READY, _ALLOW, lambda f: not f.pod.ready),
     Row(_POD, Reason.NO_DEPLOYMENT, _ALLOW, lambda f: f.replica_set_owner is None),
     Row(

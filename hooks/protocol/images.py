@@ -6,6 +6,7 @@ from typing import Final
 from hooks import names
 from hooks.protocol.core_shapes import PodSpec, PodStatus, ResourceStatus, Waiting
 from hooks.rotation.model.images import Image, PullStatus
+from hooks.rotation.model.pods import FINISHED_PHASES
 
 _PULL_ERRORS: Final = frozenset({"ErrImagePull", "ImagePullBackOff"})
 
@@ -42,7 +43,7 @@ def pull_status_of(spec: PodSpec, status: PodStatus) -> PullStatus:
         for volume in spec.get("volumes") or ()
         if (source := volume.get("image")) and volume.get("name") in mounted
     )
-    if status.get("phase") in {"Failed", "Succeeded"}:
+    if status.get("phase") in FINISHED_PHASES:
         return PullStatus(volumes, status.get("reason") or "", status.get("message") or "")
     statuses = status.get("containerStatuses") or ()
     by_name = {each.get("name"): each for each in statuses}

@@ -9,12 +9,10 @@ import pytest
 from hooks.drain.consequences import ADVICE
 from hooks.drain.model import IntOrPercent, Strategy
 from hooks.drain.rollout import (
-    Bounds,
     Obstacle,
     find_obstacle,
     is_complete,
     is_settled,
-    resolve_bounds,
     why_no_surge,
 )
 from noderotation.simulator.cluster.controllers.intorstring import fenceposts
@@ -38,26 +36,35 @@ def strategy(surge: IntOrPercent, unavailable: IntOrPercent) -> Strategy:
     return Strategy("RollingUpdate", surge, unavailable)
 
 
+def obstacle(surge: IntOrPercent, unavailable: IntOrPercent, replicas: int = 1) -> Obstacle | None:
+    return find_obstacle(
+        replace(DEPLOYMENT, strategy=strategy(surge, unavailable), replicas=replicas)
+    )
+
+
 @pytest.mark.parametrize("replicas", [1, 2, 3, 10])
 def test_the_bounds_are_those_of_the_deployment_controller(replicas: int) -> None:
     for surge, unavailable in product(SHARES, SHARES):
-        found = resolve_bounds(strategy(surge, unavailable), replicas)
-        assert found == Bounds(*fenceposts(surge, unavailable, replicas)), (surge, unavailable)
+        extra, missing = fenceposts(surge, unavailable, replicas)
+        expected = Obstacle.UNAVAILABLE if missing else None
+        found = obstacle(surge, unavailable, replicas)
+        assert found == (expected if extra else Obstacle.SURGE), (surge, unavailable)
 
 
 def test_by_default_both_are_a_quarter() -> None:
-    assert resolve_bounds(strategy(None, None), 1) == Bounds(1, 0)
-    assert resolve_bounds(strategy(None, None), 10) == Bounds(3, 2)
+    assert obstacle(None, None, 1) is None
+    assert obstacle(None, None, 3) is None
+    assert obstacle(None, None, 4) is Obstacle.UNAVAILABLE
 
 
-def test_both_zero_means_that_one_may_be_missing() -> None:
-    assert resolve_bounds(strategy(0, "99%"), 1) == Bounds(0, 1)
+def test_both_zero_means_that_no_successor_comes_first() -> None:
+    assert obstacle(0, "99%") is Obstacle.SURGE
 
 
 @pytest.mark.parametrize("share", UNREADABLE, ids=lambda share: str(share)[:6])
-def test_what_cannot_be_read_has_no_bounds(share: IntOrPercent) -> None:
-    assert resolve_bounds(strategy(share, 0), 1) is None
-    assert resolve_bounds(strategy(1, share), 1) is None
+def test_what_cannot_be_read_is_an_obstacle(share: IntOrPercent) -> None:
+    assert obstacle(share, 0) is Obstacle.SURGE
+    assert obstacle(1, share) is Obstacle.UNAVAILABLE
 
 
 @pytest.mark.parametrize(
