@@ -6,7 +6,7 @@ This module produces the name and the manifest of the placeholder Pod.
 :mod:`hooks.rotation.steps.placeholder` decides when the Pod exists.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from hashlib import sha256
@@ -231,33 +231,16 @@ def build_placeholder(
         ),
     )
     round_label = {names.ROUND_DIVISOR: str(claim.round_divisor)} if claim.round_divisor > 1 else {}
-    manifest = {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {
-            "name": placeholder_name_for(claim.name),
-            "namespace": settings.namespace,
-            "labels": {
-                **settings.placeholder_labels,
-                **names.PLACEHOLDER_LABELS,
-                **tentative,
-                **spread_label,
-                **round_label,
-                names.SURGE_FOR: label_value(claim.name),
-            },
-            "annotations": {
-                **settings.placeholder_annotations,
-                names.DO_NOT_DISRUPT: names.TRUE,
-                names.SURGE_FOR: claim.name,
-            },
-        },
-        "spec": pod_spec(
-            pool,
-            affinity,
-            placeholder_tolerations(pool, node, moving_pods),
-            pause_container(settings.image, requests),
-        ),
+    labels = {
+        **names.PLACEHOLDER_LABELS,
+        **tentative,
+        **spread_label,
+        **round_label,
+        names.SURGE_FOR: label_value(claim.name),
     }
+    tolerations = placeholder_tolerations(pool, node, moving_pods)
+    spec = pod_spec(pool, affinity, tolerations, pause_container(settings.image, requests))
+    manifest = pod_manifest(placeholder_name_for(claim.name), claim.name, settings, labels, spec)
     return Placeholder(
         manifest,
         requests,
@@ -374,6 +357,28 @@ def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Ite
         # Omit terms that match a DaemonSet Pod, because DaemonSets run on every node.
         if not any(term_matches_pod(t, pod) for pod in daemons)
     )
+
+
+def pod_manifest(
+    name: str, claim: str, settings: RotationSettings, labels: Mapping[str, str], spec: Manifest
+) -> Manifest:
+    """Return the manifest of an idle Pod for the rotation of the NodeClaim ``claim``."""
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {
+            "name": name,
+            "namespace": settings.namespace,
+            "labels": {**settings.placeholder_labels, **labels},
+            # `surge-for` tells every release that the Pod is no workload, and belongs to this rotation.
+            "annotations": {
+                **settings.placeholder_annotations,
+                names.DO_NOT_DISRUPT: names.TRUE,
+                names.SURGE_FOR: claim,
+            },
+        },
+        "spec": spec,
+    }
 
 
 def pod_spec(

@@ -14,7 +14,12 @@ from hooks.rotation.model.observation import RotationSettings
 from hooks.rotation.model.pods import Toleration
 from hooks.rotation.successor.affinity import omit_empty
 from hooks.rotation.successor.images import WantedImage
-from hooks.rotation.successor.placeholder import pause_container, pod_name_for, pod_spec
+from hooks.rotation.successor.placeholder import (
+    pause_container,
+    pod_manifest,
+    pod_name_for,
+    pod_spec,
+)
 
 _VOLUME_PREFIX: Final = "image-"
 
@@ -59,28 +64,15 @@ def build_pre_pull_pod(
     ]
     # The Pod requests nothing, because the placeholder may have reserved the whole node.
     container = {**pause_container(settings.image, {}), "volumeMounts": mounts}
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {
-            "name": pre_pull_name_for(claim_name),
-            "namespace": settings.namespace,
-            "labels": {**settings.placeholder_labels, **names.PRE_PULL_LABELS},
-            # The annotation tells every release that the Pod is no workload, and belongs to this rotation.
-            # The label with the same key is left out, because it selects placeholders.
-            "annotations": {
-                **settings.placeholder_annotations,
-                names.DO_NOT_DISRUPT: names.TRUE,
-                names.SURGE_FOR: claim_name,
-            },
-        },
-        "spec": {
-            **pod_spec(pool, {}, tolerations, container),
-            # A Pod that is never unscheduled cannot make Karpenter provision a node.
-            "nodeName": node_name,
-            # With `Always`, a Pod that its creator binds to a node would count as a per-node agent.
-            "restartPolicy": "OnFailure",
-            **omit_empty(imagePullSecrets=[{"name": name} for name in secrets]),
-            "volumes": volumes,
-        },
+    spec = {
+        **pod_spec(pool, {}, tolerations, container),
+        # A Pod that is never unscheduled cannot make Karpenter provision a node.
+        "nodeName": node_name,
+        # With `Always`, a Pod that its creator binds to a node would count as a per-node agent.
+        "restartPolicy": "OnFailure",
+        **omit_empty(imagePullSecrets=[{"name": name} for name in secrets]),
+        "volumes": volumes,
     }
+    # The label `surge-for` is left out, because it selects placeholders.
+    name = pre_pull_name_for(claim_name)
+    return pod_manifest(name, claim_name, settings, names.PRE_PULL_LABELS, spec)
