@@ -69,7 +69,7 @@ def build_hook_app(
     window is open, and to detect timeouts. ``at_exit`` registers a job to run at a graceful shutdown.
     """
     metrics, rollouts = Metrics(), RolloutMetrics()
-    metrics.add(rollouts)
+    metrics.register(rollouts)
     counted = count_calls(connection, metrics)
     api, drain_api = ApiClient(counted), DrainApiClient(counted)
     sync_nodepool, after_hook = NodePoolSync(settings, api.within, clock, metrics=metrics), None
@@ -83,7 +83,7 @@ def build_hook_app(
         sync_nodepool.on_sync, after_hook = history.note_sync, history.schedule
         at_exit(history.close)
     notifications = NotificationMetrics()
-    metrics.add(notifications)
+    metrics.register(notifications)
     summaries = None
     if settings.notify_urls_file is not None:
         notifier = Notifier(settings.notify_urls_file, settings.cluster_name, notifications)
@@ -141,8 +141,8 @@ def build_eviction_app(
     certificate as a Unix timestamp, or None if there is no certificate.
     """
     metrics, evictions = Metrics(), EvictionMetrics()
-    metrics.add(evictions)
-    metrics.add(CertificateExpiryMetric(not_after))
+    metrics.register(evictions)
+    metrics.register(CertificateExpiryMetric(not_after))
     api = DrainApiClient(count_calls(connection, metrics))
     return create_app(
         settings,

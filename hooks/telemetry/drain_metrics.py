@@ -4,33 +4,30 @@
 end of a rollout is counted only once.
 """
 
-from collections.abc import Iterator
 from datetime import timedelta
-from typing import Final, override
-
-from prometheus_client.metrics_core import Metric as Family
-from prometheus_client.registry import Collector
+from typing import Final
 
 from hooks.drain.last_replica import DENIALS
 from hooks.drain.reasons import FAILURES, Answer, Outcome, Reason
 from hooks.drain.verdict import TABLE
 from hooks.telemetry import definitions
-from hooks.telemetry.families import new_counter, new_histogram
+from hooks.telemetry.families import Registry
 
 ROLLOUT_BOUNDS: Final = tuple(5.0 * 2**step for step in range(10))
 """The histogram buckets for the duration of a rollout, from 5 seconds to about 43 minutes."""
 
 
-class EvictionMetrics(Collector):
+class EvictionMetrics(Registry):
     """A Prometheus collector that counts the evictions that the webhook allows and denies, by reason."""
 
     def __init__(self) -> None:
+        super().__init__()
         decisions = {(row.answer, row.reason) for row in TABLE}
         decisions |= {(Answer.DENY, reason) for reason in DENIALS}
         other_reasons = set(Reason) - {reason for _, reason in decisions}
         decisions |= {(Answer.ALLOW, reason) for reason in other_reasons}
         decisions |= {(Answer.DENY, reason) for reason in FAILURES}
-        self._responses = new_counter(definitions.EVICTIONS)
+        self._responses = self.new_counter(definitions.EVICTIONS)
         # Every series starts at zero, because Prometheus would otherwise miss its first increase.
         for answer, reason in sorted(decisions):
             self._responses.labels(answer, reason)
@@ -39,21 +36,17 @@ class EvictionMetrics(Collector):
         """Count one response to an eviction request."""
         self._responses.labels(answer, reason).inc()
 
-    @override
-    def collect(self) -> Iterator[Family]:
-        """Yield the counter of eviction responses for a Prometheus scrape."""
-        yield from self._responses.collect()
 
-
-class RolloutMetrics(Collector):
+class RolloutMetrics(Registry):
     """A Prometheus collector for the rolling restarts of Deployments that the eviction webhook requests.
 
     The collector exports how many restarts ended with each outcome, and how long the completed ones took.
     """
 
     def __init__(self) -> None:
-        self._outcomes = new_counter(definitions.ROLLOUTS)
-        self._durations = new_histogram(definitions.ROLLOUT_DURATION, ROLLOUT_BOUNDS)
+        super().__init__()
+        self._outcomes = self.new_counter(definitions.ROLLOUTS)
+        self._durations = self.new_histogram(definitions.ROLLOUT_DURATION, ROLLOUT_BOUNDS)
         for outcome in sorted(Outcome):
             self._outcomes.labels(outcome)
 
@@ -65,9 +58,3 @@ class RolloutMetrics(Collector):
         self._outcomes.labels(outcome).inc()
         if outcome is Outcome.COMPLETED and took is not None:
             self._durations.observe(took.total_seconds())
-
-    @override
-    def collect(self) -> Iterator[Family]:
-        """Yield the counter of rollout outcomes and the histogram of durations for a Prometheus scrape."""
-        yield from self._outcomes.collect()
-        yield from self._durations.collect()

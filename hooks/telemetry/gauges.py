@@ -4,7 +4,7 @@ Durations become seconds, times become Unix timestamps, and booleans become 0 or
 halt or of a return become label values.
 """
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from math import inf
 from typing import Final
 
@@ -14,8 +14,7 @@ from hooks.rotation.model.moves import Return
 from hooks.rotation.model.present import Present
 from hooks.rotation.model.trial import Halt
 from hooks.rotation.state.halt import name_image, name_workloads
-from hooks.telemetry import definitions
-from hooks.telemetry.definitions import Metric
+from hooks.telemetry.definitions import POOL_GAUGES, Metric
 
 MAX_LABEL_LENGTH: Final = 512
 """The length at which a label value is cut. The values come from an annotation, which can hold any text."""
@@ -25,41 +24,18 @@ _MAX_SENTENCES_LENGTH: Final = 1000
 
 def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
     """Return a number for each Prometheus gauge of a NodePool, taken from the fields of ``figures``."""
-    return {
-        definitions.CANDIDATES: figures.candidates,
-        definitions.IN_PROGRESS: figures.in_progress,
-        definitions.WINDOW_ACTIVE: figures.window_active,
-        definitions.CONFLICT: figures.conflict,
-        definitions.FREEZE_UNTIL: _unix_timestamp(figures.freeze_until),
-        definitions.AGE_THRESHOLD: figures.age_threshold.total_seconds(),
-        definitions.MAX_AGE: figures.max_age.total_seconds(),
-        definitions.CHANCES: figures.chances,
-        definitions.CAPACITY: figures.capacity,
-        definitions.ROTATION_TIME_ESTIMATE: figures.expected_rotation_time.total_seconds(),
-        definitions.ROTATION_TIME_BOUND: figures.max_rotation_time.total_seconds(),
-        definitions.WINDOW_PERIOD: figures.period.total_seconds(),
-        definitions.SHORT_LEAD: figures.short_lead,
-        definitions.DRAIN_STUCK: figures.drain_stuck,
-        definitions.RETRY_COUNT: figures.retry_count,
-        definitions.NEXT_WINDOW: _unix_timestamp(figures.next_window),
-        definitions.DEADLINE_SLACK: figures.slack.total_seconds(),
-        definitions.HALTED: figures.halt is not None,
-        definitions.VERIFYING: figures.verifying,
-        definitions.VERIFICATIONS_OVERDUE: figures.verifications_overdue,
-        definitions.WAITING_DRAINS: figures.waiting_drains,
-        definitions.CANARY: figures.canary,
-        definitions.DRIFT_LOOP: figures.drift_loop,
-        definitions.ROTATE_AHEAD_NODES: figures.ahead,
-        definitions.HEALTH_UNKNOWN: figures.health_unknown,
-        definitions.CLOSED_NODES: figures.closed_nodes,
-        definitions.OLDEST_NODE_AGE: figures.oldest_age.total_seconds(),
-        definitions.SOAKING_MOVES: figures.soaking_moves,
-        definitions.MOVE_NOT_PERMITTED: figures.move_not_permitted,
-        definitions.UNPROTECTED: figures.unprotected,
-        definitions.HANDING_BACK: figures.handing_back,
-        definitions.LONG_HOLD: figures.long_hold,
-        definitions.HALT_URGENT: figures.halt_urgent,
-    }
+    return {metric: _as_number(getattr(figures, name)) for name, metric in POOL_GAUGES.items()}
+
+
+def _as_number(figure: float | timedelta | datetime | Halt | None) -> float:
+    if figure is None or figure == ALWAYS:
+        return 0.0
+    if isinstance(figure, datetime):
+        # A freeze whose time is invalid never ends.
+        return inf if figure == NEVER else figure.timestamp()
+    if isinstance(figure, timedelta):
+        return figure.total_seconds()
+    return 1.0 if isinstance(figure, Halt) else figure
 
 
 def halt_labels_of(halt: Halt) -> tuple[str, ...]:
@@ -107,10 +83,3 @@ def present_labels_of(present: Present) -> tuple[str, ...]:
         present.step.message,
     )
     return tuple(value[:_MAX_SENTENCES_LENGTH] for value in values)
-
-
-def _unix_timestamp(stamp: datetime | None) -> float:
-    """Return a time as a Unix timestamp, 0 if it is not set, or infinity for a pause that never ends."""
-    if stamp == NEVER:
-        return inf
-    return 0.0 if stamp is None or stamp == ALWAYS else stamp.timestamp()

@@ -16,9 +16,8 @@ from dataclasses import dataclass, field
 from threading import Lock
 from typing import Final, override
 
-from prometheus_client import CollectorRegistry, generate_latest
+from prometheus_client import generate_latest
 from prometheus_client.metrics_core import Metric as Family
-from prometheus_client.registry import Collector
 
 from hooks import names
 from hooks.rotation.model.decision import Decision, PoolGauges, Urgency
@@ -27,7 +26,7 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
 from hooks.rotation.reports.missed_windows import LAST_WINDOW
 from hooks.telemetry import definitions
-from hooks.telemetry.families import Labels, gauge_of, new_counter, new_histogram
+from hooks.telemetry.families import Labels, Registry, gauge_of
 from hooks.telemetry.gauges import (
     gauge_values_of,
     halt_labels_of,
@@ -70,18 +69,19 @@ class _PoolState:
     """The NodeClaims whose drain on their last chance has been counted."""
 
 
-class _RotationMetrics:
+class _RotationMetrics(Registry):
     """The counters and the histogram that have series for each NodePool."""
 
     def __init__(self) -> None:
-        self._completed = new_counter(definitions.COMPLETED)
-        self._returns = new_counter(definitions.RETURNS)
-        self._fallbacks = new_counter(definitions.FALLBACKS)
-        self._failed_verifications = new_counter(definitions.FAILED_VERIFICATIONS)
-        self._last_chances = new_counter(definitions.LAST_CHANCE_DRAINS)
-        self._missed_windows = new_counter(definitions.WINDOWS_MISSED)
-        self._pre_pulls = new_counter(definitions.PRE_PULLS)
-        self._durations = new_histogram(definitions.DURATION, PHASE_BOUNDS)
+        super().__init__()
+        self._completed = self.new_counter(definitions.COMPLETED)
+        self._returns = self.new_counter(definitions.RETURNS)
+        self._fallbacks = self.new_counter(definitions.FALLBACKS)
+        self._failed_verifications = self.new_counter(definitions.FAILED_VERIFICATIONS)
+        self._last_chances = self.new_counter(definitions.LAST_CHANCE_DRAINS)
+        self._missed_windows = self.new_counter(definitions.WINDOWS_MISSED)
+        self._pre_pulls = self.new_counter(definitions.PRE_PULLS)
+        self._durations = self.new_histogram(definitions.DURATION, PHASE_BOUNDS)
         self._all = (
             self._completed,
             self._returns,
@@ -136,33 +136,24 @@ class _RotationMetrics:
     def count_last_chance(self, pool: str) -> None:
         self._last_chances.labels(pool).inc()
 
-    def collect(self) -> Iterator[Family]:
-        for metric in self._all:
-            yield from metric.collect()
 
-
-class Metrics(Collector):
-    """A Prometheus collector and registry for all metrics of the process.
+class Metrics(Registry):
+    """The Prometheus registry for all metrics of the process.
 
     ``clock`` is a monotonic clock in seconds. It measures how long ago each NodePool was last
     synced.
     """
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        super().__init__()
         self._clock = clock
         # The lock keeps a sync from adding to the series of a NodePool while they are being dropped.
-        self._lock = Lock()
+        self._pools_lock = Lock()
         self._pools: dict[str, _PoolState] = {}
         self._rotations = _RotationMetrics()
-        self._hook_durations = new_histogram(definitions.HOOK_DURATION, HOOK_BOUNDS)
-        self._hook_bytes = new_histogram(definitions.HOOK_BYTES, BYTE_BOUNDS)
-        self._calls = new_counter(definitions.API_CALLS)
-        self._registry = CollectorRegistry()
-        self._registry.register(self)
-
-    def add(self, collector: Collector) -> None:
-        """Register another collector, so that its metrics are also exported."""
-        self._registry.register(collector)
+        self._hook_durations = self.new_histogram(definitions.HOOK_DURATION, HOOK_BOUNDS)
+        self._hook_bytes = self.new_histogram(definitions.HOOK_BYTES, BYTE_BOUNDS)
+        self._calls = self.new_counter(definitions.API_CALLS)
 
     # --- Recording metrics. ---
 
@@ -172,7 +163,7 @@ class Metrics(Collector):
         A NodePool's metrics are dropped after ten minutes without a request. A request counts
         whether or not the sync succeeds.
         """
-        with self._lock:
+        with self._pools_lock:
             self._touch_pool(pool)
 
     def set_pool_gauges(self, pool: str, figures: PoolGauges, reason: Reason) -> None:
@@ -180,7 +171,7 @@ class Metrics(Collector):
 
         ``reason`` is the code that explains what the sync did or waited for. It becomes a metric label.
         """
-        with self._lock:
+        with self._pools_lock:
             state = self._touch_pool(pool)
             state.figures = figures
             state.reason = reason
@@ -198,7 +189,7 @@ class Metrics(Collector):
         # One drain has several LastChance Events if its Pods do not fit into one message. Only the first
         # counts, because two replicas can each create some of them.
         forced = next((event for event in events if event.reason == names.LAST_CHANCE_TAKEN), None)
-        with self._lock:
+        with self._pools_lock:
             state = self._touch_pool(pool)
             for event in events:
                 if event.name in counted:
@@ -243,24 +234,22 @@ class Metrics(Collector):
 
     def exposition(self) -> bytes:
         """Return all metrics in the Prometheus text format."""
-        return generate_latest(self._registry)
+        return generate_latest(self)
 
     @override
     def collect(self) -> Iterator[Family]:
-        """Yield the NodePool, hook request and API call metrics for a Prometheus scrape."""
-        with self._lock:
+        """Yield the metrics of the NodePools and then those of all registered collectors, for a scrape."""
+        with self._pools_lock:
             self._drop_expired_pools(self._clock())
             families = [*_gauge_families(self._pools), *self._rotations.collect()]
         yield from families
-        yield from self._hook_durations.collect()
-        yield from self._hook_bytes.collect()
-        yield from self._calls.collect()
+        yield from super().collect()
 
 
 def _gauge_families(pools: dict[str, _PoolState]) -> Iterator[Family]:
     reasons = {name: pool.reason for name, pool in pools.items() if pool.reason is not None}
     values = {name: gauge_values_of(pools[name].figures) for name in reasons}
-    for metric in definitions.POOL_GAUGES:
+    for metric in definitions.POOL_GAUGES.values():
         yield gauge_of(metric, {(name,): values[name][metric] for name in values})
     halts: dict[Labels, float] = {
         (name, *halt_labels_of(pool.figures.halt)): 1.0

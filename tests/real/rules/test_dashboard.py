@@ -31,7 +31,7 @@ def test_every_query_of_the_dashboard_finds_what_is_exported(tmp_path: Path) -> 
     story.minutes(30)
     # Nothing is frozen, and NaN is no answer.
     queries = [f"count(({query.text}) > -Inf) > bool 0" for query in queries_of_the_dashboard()
-               if definitions.FREEZE_UNTIL.name not in query.text]  # fmt: skip
+               if definitions.POOL_GAUGES["freeze_until"].name not in query.text]  # fmt: skip
     answer = [{"labels": "{}", "value": 1}]
     tests = [{"expr": query, "eval_time": "89m", "exp_samples": answer} for query in queries]
     judge(tmp_path, story, promql_expr_test=tests)

@@ -158,7 +158,7 @@ def shown(hook: Hook) -> Json:
     """The series of a hook that aren't zero, without the buckets of histograms."""
     metrics = getattr(hook, "metrics", None) or Metrics()
     if hasattr(hook, "counts"):
-        metrics.add(hook.counts)
+        metrics.register(hook.counts)
     lines = metrics.exposition().decode().splitlines()
     series = (line.rpartition(" ") for line in lines if not line.startswith("#"))
     return {

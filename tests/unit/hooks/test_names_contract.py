@@ -82,8 +82,8 @@ def exported(metrics: Metrics) -> set[str]:
 
 def test_the_hook_server_that_has_seen_one_of_everything_exports_what_names_says() -> None:
     metrics = Metrics()
-    metrics.add(RolloutMetrics())
-    metrics.add(NotificationMetrics())
+    metrics.register(RolloutMetrics())
+    metrics.register(NotificationMetrics())
     figures = PoolGauges(
         period=timedelta(days=1),
         halt=HALT,
@@ -103,8 +103,8 @@ def test_the_hook_server_that_has_seen_one_of_everything_exports_what_names_says
 
 def test_the_eviction_server_exports_what_names_says_beside_its_hooks_and_calls() -> None:
     metrics = Metrics()
-    metrics.add(EvictionMetrics())
-    metrics.add(CertificateExpiryMetric(lambda: 0.0))
+    metrics.register(EvictionMetrics())
+    metrics.register(CertificateExpiryMetric(lambda: 0.0))
     metrics.observe_hook_call(names.ADMISSION_EVICTION, 200, 0.01, 10)
     metrics.count_api_call("get", "pods", "ok")
     beside = (definitions.HOOK_DURATION, definitions.HOOK_BYTES, definitions.API_CALLS)
@@ -173,7 +173,7 @@ def test_a_query_names_only_what_is_exported_and_its_labels(query: Query) -> Non
             assert grouped_by(part) - {"le"} <= set(known[one.metric])
 
 
-NEAREST = ("NodeRotationDeadlineNear", definitions.DEADLINE_SLACK.name)
+NEAREST = ("NodeRotationDeadlineNear", definitions.POOL_GAUGES["slack"].name)
 """The only alert that aggregates a gauge with min, to get the nearest deadline of any replica."""
 
 
@@ -220,8 +220,8 @@ def test_every_metric_is_shown_by_the_dashboard_or_watched_by_an_alert() -> None
 
 def test_every_column_of_a_policy_that_counts_pools_can_be_seen_on_the_dashboard() -> None:
     whole = " ".join(query.text for query in queries_of_the_dashboard())
-    assert definitions.IN_PROGRESS.name in whole
-    assert definitions.NEXT_WINDOW.name in whole
+    assert definitions.POOL_GAUGES["in_progress"].name in whole
+    assert definitions.POOL_GAUGES["next_window"].name in whole
 
 
 def test_the_runbook_has_a_section_for_each_alert_and_for_nothing_else() -> None:

@@ -96,9 +96,9 @@ class Replica:
         self.pod = pod
         self.metrics = Metrics(clock)
         self.rollouts = RolloutMetrics()
-        self.metrics.add(self.rollouts)
+        self.metrics.register(self.rollouts)
         self.notifications = NotificationMetrics()
-        self.metrics.add(self.notifications)
+        self.metrics.register(self.notifications)
 
     def pass_over(self, figures: PoolGauges, reason: Reason = Reason.NO_CANDIDATE) -> None:
         self.metrics.set_pool_gauges(POOL, figures, reason)
@@ -121,9 +121,9 @@ class Webhook:
         self.pod = pod
         self.metrics = Metrics()
         self.evictions = EvictionMetrics()
-        self.metrics.add(self.evictions)
+        self.metrics.register(self.evictions)
         self.not_after: float | None = None
-        self.metrics.add(CertificateExpiryMetric(lambda: self.not_after))
+        self.metrics.register(CertificateExpiryMetric(lambda: self.not_after))
 
     def scrape(self) -> Series:
         return _scraped(self.pod, self.metrics)

@@ -16,7 +16,7 @@ from hooks.telemetry.metrics import Metrics
 
 def series(collector: Collector, name: str) -> dict[tuple[str, ...], float]:
     metrics = Metrics()
-    metrics.add(collector)
+    metrics.register(collector)
     return {
         tuple(sample.labels.values()): sample.value
         for family in text_string_to_metric_families(metrics.exposition().decode())
