@@ -17,7 +17,6 @@ from typing import Annotated, NotRequired, TypedDict
 from pydantic import Field, OnErrorOmit
 
 from hooks import names
-from hooks.protocol.common_fields import READY
 from hooks.protocol.heartbeat import last_sync_of
 from hooks.protocol.karpenter import pool_from
 from hooks.protocol.karpenter_shapes import PoolShape
@@ -29,7 +28,6 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.ready_condition import PreviousCondition
-from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED, UNPROTECTED
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +42,8 @@ class PolicyRequest:
     policies: tuple[Policy | InvalidPolicy, ...]
     """All RotationPolicies in the cluster, including the one being synced."""
     pools: tuple[Pool, ...]
-    current_ready: PreviousCondition | None
-    """The Ready condition in the policy's current status, or None if it is absent or invalid."""
-    current_troubles: Mapping[str, PreviousCondition]
-    """The valid Halted, Returned and Unprotected conditions in the policy's current status, by type."""
+    conditions: Mapping[str, PreviousCondition]
+    """The valid conditions in the policy's current status, by type."""
     last_sync: datetime | None = None
     """The heartbeat in the policy's current status, or None if this policy does not carry it."""
     matched: int = 0
@@ -126,12 +122,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
         policy=policy,
         policies=tuple(sorted([*others, policy], key=lambda item: item.name)),
         pools=tuple(sorted(pools, key=lambda pool: pool.name)),
-        current_ready=_previous_condition(status, READY),
-        current_troubles={
-            kind: condition
-            for kind in (HALTED, RETURNED, UNPROTECTED)
-            if (condition := _previous_condition(status, kind))
-        },
+        conditions=_previous_conditions([] if status is None else status["conditions"]),
         last_sync=last_sync_of(status),
         matched=0 if status is None else status.get("matchedNodePools", 0),
     )
@@ -148,12 +139,11 @@ def parse_policy_customize(body: bytes) -> list[Selector | None]:
     return [policy.selector]
 
 
-def _previous_condition(status: ParentStatus | None, kind: str) -> PreviousCondition | None:
-    """Return the first condition of type ``kind`` that has a valid transition time, or None."""
-    if status is None:
-        return None
-    for condition in status["conditions"]:
+def _previous_conditions(conditions: list[StatusCondition]) -> dict[str, PreviousCondition]:
+    """Return the first condition of each type that has a valid transition time."""
+    found: dict[str, PreviousCondition] = {}
+    for condition in conditions:
         since = parse_timestamp(condition["lastTransitionTime"])
-        if condition["type"] == kind and isinstance(since, datetime):
-            return PreviousCondition(condition["status"], since)
-    return None
+        if isinstance(since, datetime):
+            found.setdefault(condition["type"], PreviousCondition(condition["status"], since))
+    return found

@@ -45,10 +45,10 @@ def sync(
         request.policy,
         request.policies,
         tuple(pools.values()),
-        request.current_ready,
+        request.conditions.get(READY),
         now,
         suspended=suspended,
-        troubles=request.current_troubles,
+        troubles=request.conditions,
     )
     if summarize is not None and (delay := summarize(request, now)):
         status = replace(status, resync_after=min(status.resync_after, delay))
@@ -59,7 +59,7 @@ def _may_have_lost_a_pool(request: PolicyRequest) -> bool:
     """Return whether a NodePool that the request lacks may have the drift block of this policy."""
     if isinstance(request.policy, Policy) and not request.policy.manage_budgets:
         return False
-    if UNPROTECTED in request.current_troubles:
+    if UNPROTECTED in request.conditions:
         return True
     governed = group_selected_pools(request.policy, request.policies, request.pools).governed
     return not governed or len(governed) < request.matched

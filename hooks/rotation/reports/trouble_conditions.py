@@ -3,7 +3,7 @@
 Each is present, with the status True, only while one of the policy's NodePools has that trouble.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -31,6 +31,11 @@ RETURNED: Final = "Returned"
 """The ``type`` of the condition about moves that went back."""
 UNPROTECTED: Final = "Unprotected"
 """The ``type`` of the condition about NodePools that lack disruption budgets."""
+_ABOUT_OTHERS: Final = {
+    HALTED: "These NodePools are halted too",
+    RETURNED: "Moves went back in these NodePools too",
+    UNPROTECTED: "These NodePools are not protected either",
+}
 _MAX_DESCRIBED_POOLS: Final = 3
 """The number of NodePools that a message describes in full. Further NodePools are only named."""
 _MAX_CAUSE_LENGTH: Final = 700
@@ -45,60 +50,50 @@ class TroubleCondition:
     since: datetime
 
 
-def compute_halted_condition(
-    standing: SelectedPools, shown: PreviousCondition | None, now: datetime
-) -> TroubleCondition | None:
-    """Return the Halted condition, or None if none of the policy's NodePools is halted.
-
-    ``shown`` is the previous Halted condition, if any.
-    """
-    policy = standing.policy
-    # An invalid policy has no failureThreshold to compare with. Its Ready condition reports the problem.
-    if not isinstance(policy, Policy):
-        return None
-    descriptions = {
-        pool.name: describe_halt(pool.name, failures)
-        for pool in standing.governed
-        if (failures := halt_of(pool, policy)) is not None
-    }
-    return _condition(
-        names.VERIFICATION_HAS_FAILED, descriptions, "These NodePools are halted too", shown, now
-    )
-
-
-def compute_returned_condition(
-    standing: SelectedPools, shown: PreviousCondition | None, now: datetime
-) -> TroubleCondition | None:
-    """Return the Returned condition, or None if no NodePool keeps a node whose move went back.
-
-    ``shown`` is the previous Returned condition, if any.
-    """
-    descriptions = {
-        pool.name: _describe_returns(pool) for pool in standing.governed if pool.returns.standing
-    }
-    about_others = "Moves went back in these NodePools too"
-    return _condition(Reason.MOVE_RETURNED.value, descriptions, about_others, shown, now)
-
-
-def compute_unprotected_condition(
+def compute_trouble_conditions(
     standing: SelectedPools,
     policies: Policies,
     unselected: Iterable[Pool],
-    shown: PreviousCondition | None,
+    shown: Mapping[str, PreviousCondition],
     now: datetime,
-) -> TroubleCondition | None:
-    """Return the Unprotected condition, or None if every NodePool has the budgets that the policy needs.
+) -> dict[str, TroubleCondition]:
+    """Return the condition of each trouble that one of the policy's NodePools has, by type.
 
-    ``unselected`` are NodePools without a policy, which this policy may have lost. ``shown`` is the previous
-    Unprotected condition, if any. The reason is that of the first NodePool.
+    ``unselected`` are NodePools without a policy, which this policy may have lost. ``shown`` has the
+    previous conditions, by type.
     """
+    conditions = {}
+    for kind, reason, descriptions in _troubles(standing, policies, unselected, now):
+        if descriptions:
+            since = transition_time(shown.get(kind), CONDITION_TRUE, now)
+            conditions[kind] = TroubleCondition(reason, _message(kind, descriptions), since)
+    return conditions
+
+
+def _troubles(
+    standing: SelectedPools, policies: Policies, unselected: Iterable[Pool], now: datetime
+) -> Iterator[tuple[str, str, Mapping[str, str]]]:
+    """Yield the type and the reason of each condition, with a description of each affected NodePool."""
+    policy = standing.policy
+    # An invalid policy has no failureThreshold to compare with. Its Ready condition reports the problem.
+    if isinstance(policy, Policy):
+        halts = {
+            pool.name: describe_halt(pool.name, failures)
+            for pool in standing.governed
+            if (failures := halt_of(pool, policy)) is not None
+        }
+        yield HALTED, names.VERIFICATION_HAS_FAILED, halts
+
+    returns = {
+        pool.name: _describe_returns(pool) for pool in standing.governed if pool.returns.standing
+    }
+    yield RETURNED, Reason.MOVE_RETURNED.value, returns
+
     contested = (pool for pool, _ in standing.contested)
-    gaps = protection_gaps((*standing.governed, *contested, *unselected), policies, now)
-    if not gaps:
-        return None
-    reason = next(iter(gaps.values())).obstacle.value
-    descriptions = {name: f"It is not protected. {gap.message}" for name, gap in gaps.items()}
-    return _condition(reason, descriptions, "These NodePools are not protected either", shown, now)
+    if gaps := protection_gaps((*standing.governed, *contested, *unselected), policies, now):
+        descriptions = {name: f"It is not protected. {gap.message}" for name, gap in gaps.items()}
+        # The reason is that of the first NodePool.
+        yield UNPROTECTED, next(iter(gaps.values())).obstacle.value, descriptions
 
 
 def _describe_returns(pool: Pool) -> str:
@@ -118,20 +113,10 @@ def _describe_returns(pool: Pool) -> str:
     return " ".join(sentences)
 
 
-def _condition(
-    reason: str,
-    descriptions: Mapping[str, str],
-    about_others: str,
-    shown: PreviousCondition | None,
-    now: datetime,
-) -> TroubleCondition | None:
-    """Return the condition for the NodePools that ``descriptions`` has, or None if it has none."""
-    if not descriptions:
-        return None
+def _message(kind: str, descriptions: Mapping[str, str]) -> str:
     pools = list(descriptions)
     parts = [f"NodePool {name}: {descriptions[name]}" for name in pools[:_MAX_DESCRIBED_POOLS]]
     others = pools[_MAX_DESCRIBED_POOLS:]
     if others:
-        parts.append(f"{about_others}: {format_name_list(others)}.")
-    since = transition_time(shown, CONDITION_TRUE, now)
-    return TroubleCondition(reason, " ".join(parts)[:MAX_MESSAGE_LENGTH], since)
+        parts.append(f"{_ABOUT_OTHERS[kind]}: {format_name_list(others)}.")
+    return " ".join(parts)[:MAX_MESSAGE_LENGTH]
