@@ -12,12 +12,11 @@ Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Annotated, Final, NotRequired, TypedDict
+from typing import Annotated, NotRequired, TypedDict
 
-from pydantic import Field, OnErrorOmit, TypeAdapter
+from pydantic import Field, OnErrorOmit
 
 from hooks import names
-from hooks.protocol.common_fields import READY
 from hooks.protocol.heartbeat import last_sync_of
 from hooks.protocol.karpenter import pool_from
 from hooks.protocol.karpenter_shapes import PoolShape
@@ -29,7 +28,6 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.ready_condition import PreviousCondition
-from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED, UNPROTECTED
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +42,8 @@ class PolicyRequest:
     policies: tuple[Policy | InvalidPolicy, ...]
     """All RotationPolicies in the cluster, including the one being synced."""
     pools: tuple[Pool, ...]
-    current_ready: PreviousCondition | None
-    """The Ready condition in the policy's current status, or None if it is absent or invalid."""
-    current_troubles: Mapping[str, PreviousCondition]
-    """The valid Halted, Returned and Unprotected conditions in the policy's current status, by type."""
+    conditions: Mapping[str, PreviousCondition]
+    """The valid conditions in the policy's current status, by type."""
     last_sync: datetime | None = None
     """The heartbeat in the policy's current status, or None if this policy does not carry it."""
     matched: int = 0
@@ -104,10 +100,6 @@ class PolicyCustomizeShape(TypedDict):
     parent: PolicyShape
 
 
-_SYNC: Final = TypeAdapter(PolicySyncShape)
-_CUSTOMIZE: Final = TypeAdapter(PolicyCustomizeShape)
-
-
 def parse_policy_sync(body: bytes) -> PolicyRequest:
     """Parse the body of a request to ``/sync/rotationpolicy``.
 
@@ -115,7 +107,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
     with an invalid spec raises no error, even if it is the policy being synced. It appears in the
     result as an :class:`InvalidPolicy`.
     """
-    shape = from_bytes(_SYNC, body)
+    shape = from_bytes(PolicySyncShape, body)
     related = shape["related"]
     policy = parse_policy(shape["parent"])
     policies = parse_object_map(
@@ -130,12 +122,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
         policy=policy,
         policies=tuple(sorted([*others, policy], key=lambda item: item.name)),
         pools=tuple(sorted(pools, key=lambda pool: pool.name)),
-        current_ready=_previous_condition(status, READY),
-        current_troubles={
-            kind: condition
-            for kind in (HALTED, RETURNED, UNPROTECTED)
-            if (condition := _previous_condition(status, kind))
-        },
+        conditions=_previous_conditions([] if status is None else status["conditions"]),
         last_sync=last_sync_of(status),
         matched=0 if status is None else status.get("matchedNodePools", 0),
     )
@@ -146,18 +133,17 @@ def parse_policy_customize(body: bytes) -> list[Selector | None]:
 
     A ``nodePoolSelector`` that is missing or invalid is None.
     """
-    policy = parse_policy(from_bytes(_CUSTOMIZE, body)["parent"])
+    policy = parse_policy(from_bytes(PolicyCustomizeShape, body)["parent"])
     if isinstance(policy, Policy) and policy.chooses_pools:
         return [policy.selector, policy.successor_pools]
     return [policy.selector]
 
 
-def _previous_condition(status: ParentStatus | None, kind: str) -> PreviousCondition | None:
-    """Return the first condition of type ``kind`` that has a valid transition time, or None."""
-    if status is None:
-        return None
-    for condition in status["conditions"]:
+def _previous_conditions(conditions: list[StatusCondition]) -> dict[str, PreviousCondition]:
+    """Return the first condition of each type that has a valid transition time."""
+    found: dict[str, PreviousCondition] = {}
+    for condition in conditions:
         since = parse_timestamp(condition["lastTransitionTime"])
-        if condition["type"] == kind and isinstance(since, datetime):
-            return PreviousCondition(condition["status"], since)
-    return None
+        if isinstance(since, datetime):
+            found.setdefault(condition["type"], PreviousCondition(condition["status"], since))
+    return found
