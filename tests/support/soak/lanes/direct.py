@@ -5,6 +5,7 @@ So a rotation is cheap, and a seed decides everything, also what falls between t
 
 import tempfile
 from collections.abc import Callable, Mapping
+from functools import cache, partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import Self, override
@@ -12,13 +13,16 @@ from urllib.parse import urlsplit
 
 from werkzeug.test import Client
 
-from hooks import names
 from hooks.cluster import transport
-from hooks.cluster.connection import JSON, Connection
-from hooks.settings import read_settings
+from hooks.cluster.connection import Connection
 from hooks.wiring import build_hook_app, prepare_cluster
 from noderotation.simulator.cluster.metacontroller.webhook import HttpTransport, Reply
-from noderotation.simulator.in_process import connect_to, response_of
+from noderotation.simulator.in_process import (
+    DirectTransport,
+    connect_to,
+    hook_settings,
+    response_of,
+)
 from tests.support.scenarios.embedded_hooks import TOKEN
 from tests.support.scenarios.embedded_stage import EmbeddedStage
 
@@ -38,11 +42,11 @@ class Replica:
 
     def __init__(self, stage: DirectStage) -> None:
         connection = stage.connect()
-        settings = read_settings(stage.environment)
+        settings = hook_settings(Path(stage.folder.name), TOKEN, stage.environment)
         assert prepare_cluster(settings, connection, stage.now()) is None
         self._at_exit: list[Callable[[], None]] = []
-        app = build_hook_app(settings, connection, stage.now, self._at_exit.append)
-        self._client = Client(app, use_cookies=False)
+        self._app = build_hook_app(settings, connection, stage.now, self._at_exit.append)
+        self._dial = cache(partial(DirectTransport, self._app))
 
     def shut_down(self) -> None:
         """Do what the server does when it gets SIGTERM."""
@@ -51,15 +55,11 @@ class Replica:
 
     def scrape(self) -> str:
         """Return what Prometheus would read."""
-        return self._client.get("/metrics", buffered=True).text
+        return Client(self._app).get("/metrics", buffered=True).text
 
     def post(self, path: str, body: bytes) -> Reply:
         """Call one of its hooks."""
-        headers = {"Authorization": f"Bearer {TOKEN}"}
-        answer = self._client.post(
-            path, data=body, content_type=JSON, headers=headers, buffered=True
-        )
-        return Reply(answer.status_code, answer.data)
+        return self._dial(f"http://hooks.invalid{path}", 0, f"Bearer {TOKEN}").post(body)
 
 
 class DirectStage(EmbeddedStage):
@@ -70,14 +70,8 @@ class DirectStage(EmbeddedStage):
 
     @override
     def __enter__(self) -> Self:
-        self._folder = tempfile.TemporaryDirectory()
-        token = Path(self._folder.name) / "token"
-        token.write_text(TOKEN)
-        self.environment = {
-            "NODEROTATION_TOKEN_FILE": str(token),
-            "NODEROTATION_NAMESPACE": names.NAMESPACE,
-            **self.settings,
-        }
+        self.folder = tempfile.TemporaryDirectory()
+        self.environment = dict(self.settings)
         self.cluster.metacontroller.dial = lambda url, *_: _Transport(url, self)
         self._install_before_hooks()
         self.replicas = [Replica(self), Replica(self)]
@@ -87,7 +81,7 @@ class DirectStage(EmbeddedStage):
     @override
     def __exit__(self, *_: object) -> None:
         super().__exit__()
-        self._folder.cleanup()
+        self.folder.cleanup()
 
     def connect(self) -> Connection:
         """Return a server's connection to the API server."""
