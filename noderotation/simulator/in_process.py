@@ -2,12 +2,13 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from io import BytesIO
 from pathlib import Path
 from typing import Final, override
 from urllib.parse import parse_qsl, unquote, urljoin, urlsplit
 
 import urllib3
-from werkzeug.test import Client
+from werkzeug.test import create_environ, run_wsgi_app
 
 from hooks import names
 from hooks.app.routes import WsgiApp
@@ -56,19 +57,15 @@ class DirectTransport(HttpTransport):
     def __init__(self, app: WsgiApp, url: str, timeout: float, authorization: str) -> None:
         """Send ``authorization`` with each call. The call cannot time out."""
         super().__init__(url, timeout, authorization)
-        self._client = Client(app, use_cookies=False)
+        self._app = app
+        # The webhook answers only over TLS, and werkzeug takes the scheme only from `base_url`.
+        self._environ = create_environ(url, urljoin(url, "/"), method="POST", headers=self._headers)
 
     @override
     def _exchange(self, body: bytes) -> Reply:
-        # The webhook answers only over TLS, and the client takes the scheme only from `base_url`.
-        answer = self._client.post(
-            self._url,
-            base_url=urljoin(self._url, "/"),
-            data=body,
-            headers=self._headers,
-            buffered=True,
-        )
-        return Reply(answer.status_code, answer.data)
+        environ = self._environ | {"wsgi.input": BytesIO(body), "CONTENT_LENGTH": str(len(body))}
+        pieces, status, _ = run_wsgi_app(self._app, environ, buffered=True)
+        return Reply(int(status.partition(" ")[0]), b"".join(pieces))
 
 
 def hook_settings(folder: Path, token: str, given: Mapping[str, str]) -> Settings:

@@ -7,14 +7,13 @@ Owns the shape of the calls. :mod:`.metacontroller.clientgo.httpclient` makes th
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from noderotation.simulator.cluster.objects import Obj
 
 
-@dataclass(frozen=True, slots=True)
-class Resource:
-    """One kind as discovery tells it."""
+class Resource(NamedTuple):
+    """One kind as discovery tells it. It is a tuple, because every change is compared with many of them."""
 
     api_version: str
     plural: str

@@ -6,6 +6,7 @@ Owns parsing and the canonical text; a decoded controller goes to the hooks with
 
 import re
 from datetime import timedelta
+from functools import lru_cache
 from typing import Final
 
 _UNITS: Final = {
@@ -39,6 +40,7 @@ def nanoseconds(text: str) -> int:
     return -total if text.startswith("-") else total
 
 
+@lru_cache(maxsize=256)
 def timedelta_of(text: str) -> timedelta:
     """Return a Go duration in whole microseconds; raise ValueError for other text."""
     return timedelta(microseconds=nanoseconds(text) // 1000)

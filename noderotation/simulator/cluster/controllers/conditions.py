@@ -14,7 +14,10 @@ from noderotation.simulator.cluster.store.identity import stamp
 def condition_of(obj: Obj, kind: str) -> Obj | None:
     """Return a condition of an object, if it has it."""
     conditions: list[Obj] = (obj.get("status") or {}).get("conditions") or []
-    return next((one for one in conditions if one.get("type") == kind), None)
+    for one in conditions:
+        if one.get("type") == kind:
+            return one
+    return None
 
 
 def is_true(obj: Obj, kind: str) -> bool:

@@ -57,9 +57,11 @@ class DaemonSets(LevelTriggeredController):
         nodes = self.store.all(NODES)
         for daemon_set in self.store.all(DAEMONSETS):
             if not is_terminating(daemon_set):
-                wanted = self._manage(daemon_set, nodes)
-                self._update(daemon_set, wanted)
-                status = _status(daemon_set, self._pods(daemon_set), wanted)
+                template = _pod(daemon_set)
+                revision = _revision_of(template)
+                wanted = self._manage(daemon_set, template, nodes)
+                self._update(daemon_set, revision, wanted)
+                status = _status(daemon_set, revision, self._pods(daemon_set), wanted)
                 self.put_status(DAEMONSETS, daemon_set, status)
 
     def _pods(self, daemon_set: Obj) -> dict[str, list[Obj]]:
@@ -70,9 +72,8 @@ class DaemonSets(LevelTriggeredController):
                 found.setdefault(_target(pod), []).append(pod)
         return found
 
-    def _manage(self, daemon_set: Obj, nodes: Sequence[Obj]) -> set[str]:
+    def _manage(self, daemon_set: Obj, template: Obj, nodes: Sequence[Obj]) -> set[str]:
         """Create and delete Pods; return the Nodes that are to have one."""
-        template = _pod(daemon_set)
         pods, wanted = self._pods(daemon_set), set()
         for node in nodes:
             there = pods.pop(name_of(node), [])
@@ -91,14 +92,13 @@ class DaemonSets(LevelTriggeredController):
         self._delete([pod for left in pods.values() for pod in left if not node_name_of(pod)])
         return wanted
 
-    def _update(self, daemon_set: Obj, wanted: set[str]) -> None:
+    def _update(self, daemon_set: Obj, revision: str, wanted: set[str]) -> None:
         """Delete Pods of an older template, as long as few are unavailable."""
         strategy: Obj = daemon_set["spec"].get("updateStrategy") or {}
         if strategy.get("type", "RollingUpdate") != "RollingUpdate":
             return
         share = (strategy.get("rollingUpdate") or {}).get("maxUnavailable", 1)
         allowed = max(1, scaled(share, len(wanted), round_up=True))
-        revision = _revision(daemon_set)
         broken: list[Obj] = []
         candidates: list[Obj] = []
         for there in self._pods(daemon_set).values():
@@ -126,7 +126,8 @@ class DaemonSets(LevelTriggeredController):
 def _pod(daemon_set: Obj) -> Obj:
     """Return a Pod of the template as it would be on any Node."""
     pod = pod_from(daemon_set)
-    own = {_REVISION: _revision(daemon_set), _GENERATION: str(generation_of(daemon_set))}
+    revision = hash_of(daemon_set["spec"]["template"])
+    own = {_REVISION: revision, _GENERATION: str(generation_of(daemon_set))}
     pod["metadata"]["labels"] = {**labels_of(pod), **own}
     spec: Obj = pod["spec"]
     tolerations = [
@@ -135,10 +136,6 @@ def _pod(daemon_set: Obj) -> Obj:
     known: list[Obj] = spec.get("tolerations") or []
     spec["tolerations"] = [*known, *(one for one in tolerations if one not in known)]
     return pod
-
-
-def _revision(daemon_set: Obj) -> str:
-    return hash_of(daemon_set["spec"]["template"])
 
 
 def _suits(pod: Obj, node: Obj) -> tuple[bool, bool]:
@@ -165,11 +162,12 @@ def _revision_of(pod: Obj) -> str:
     return labels_of(pod).get(_REVISION, "")
 
 
-def _status(daemon_set: Obj, pods: Mapping[str, Sequence[Obj]], wanted: set[str]) -> dict[str, int]:
+def _status(
+    daemon_set: Obj, revision: str, pods: Mapping[str, Sequence[Obj]], wanted: set[str]
+) -> dict[str, int]:
     # One Pod stands for each Node: the oldest that has it.
     on_wanted = [min(pods[name], key=_age) for name in sorted(wanted) if pods.get(name)]
     available = sum(1 for pod in on_wanted if is_ready(pod))
-    revision = _revision(daemon_set)
     updated = sum(1 for pod in on_wanted if _revision_of(pod) == revision)
     optional = {
         "updatedNumberScheduled": updated,

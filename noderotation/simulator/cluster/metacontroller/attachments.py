@@ -4,7 +4,6 @@ Owns that step of a sync, and the marks that Metacontroller puts on what it crea
 attachments are never changed (OnDelete), terminating ones are left alone.
 """
 
-import copy
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -27,6 +26,7 @@ from noderotation.simulator.cluster.objects import (
     namespace_of,
     uid_of,
 )
+from noderotation.simulator.cluster.store.identity import copied
 
 CREATED_BY: Final = "metacontroller.k8s.io/decorator-controller"
 LAST_APPLIED: Final = "metacontroller.k8s.io/last-applied-configuration"
@@ -64,7 +64,7 @@ def wanted(attachments: Iterable[Obj], controller: str) -> Grouped:
     """Return an answer's attachments by group and key, each marked as this controller's."""
     groups: Grouped = {}
     for attachment in attachments:
-        marked = copy.deepcopy(attachment)
+        marked = copied(attachment)
         metadata: Obj = marked.setdefault("metadata", {})
         metadata["annotations"] = annotations_of(marked) | {CREATED_BY: controller}
         key = group_key(marked.get("apiVersion", ""), marked["kind"])
@@ -117,7 +117,7 @@ def _create(api: ApiClient, discovery: Discovery, parent: Obj, obj: Obj, done: M
 def as_created(parent: Obj, desired: Obj) -> Obj:
     """Return a marked attachment as it is created: with what was asked for, and its owner."""
     asked_for = json.dumps(desired, sort_keys=True, ensure_ascii=False, separators=(",", ":"))
-    created = copy.deepcopy(desired)
+    created = copied(desired)
     metadata = created["metadata"]
     metadata["annotations"][LAST_APPLIED] = asked_for.translate(_ESCAPED)
     metadata["ownerReferences"] = [

@@ -4,7 +4,6 @@ Owns that step of a sync: one update with the resourceVersion of the cache, only
 changes. A conflict, or a parent that is gone, ends the sync before the attachments.
 """
 
-import copy
 from typing import Literal
 
 from noderotation.simulator.cluster.apiclient import ApiClient, Resource
@@ -17,6 +16,7 @@ from noderotation.simulator.cluster.objects import (
     name_of,
     namespace_of,
 )
+from noderotation.simulator.cluster.store.identity import copied
 
 Outcome = Literal["unchanged", "updated", "stopped"]
 
@@ -38,7 +38,7 @@ def update_parent(api: ApiClient, resource: Resource, parent: Obj, answer: SyncA
     status_changes = answer.status is not None and status != parent.get("status")
     if labels == labels_of(parent) and annotations == annotations_of(parent) and not status_changes:
         return "unchanged"
-    updated = copy.deepcopy(parent)
+    updated = copied(parent)
     updated["metadata"] |= {"labels": labels, "annotations": annotations}
     if status is not None:
         updated["status"] = status

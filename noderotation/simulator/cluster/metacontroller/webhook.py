@@ -8,7 +8,7 @@ times out is given up here and may go on running in the hook. Leaves the shapes 
 import threading
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from http import HTTPStatus
 from types import MappingProxyType
 from typing import Final, Protocol
@@ -43,23 +43,46 @@ class Transport(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+type _Texts = dict[int, tuple[Obj, bytes]]
+"""Kubernetes objects with their JSON, by ``id``. An entry keeps its object alive, so the ID stays unique."""
+
+
+@dataclass(slots=True)
 class Hook[T]:
     """One hook of one controller. ``decode`` is one of the decoders of :mod:`.answers`."""
 
     transport: Transport
     decode: Callable[[bytes], T]
+    _last_sent: _Texts = field(default_factory=dict, init=False, repr=False)
 
     def call(self, request: Obj) -> T:
         """Return the decoded answer, or raise HookCallError.
 
         The real Metacontroller treats a 429 specially. Our hooks never send one, so it is an error here.
         """
-        reply = self.transport.post(to_json(request))
+        reply = self.transport.post(self._encoded(request))
         if reply.status != HTTPStatus.OK:
             text = reply.body.decode("utf-8", "replace")
             raise HookCallError(f"unsupported status code: {reply.status} body: {text}")
         return self.decode(reply.body)
+
+    def _encoded(self, request: Obj) -> bytes:
+        """Return the request as JSON. Cached objects are never edited, so their last JSON is still right."""
+        known = self._last_sent
+        sent: _Texts = {}
+
+        def encode(value: object) -> bytes:
+            if not isinstance(value, dict):
+                return to_json(value)
+            if "metadata" in value:
+                sent[id(value)] = known.get(id(value)) or (value, to_json(value))
+                return sent[id(value)][1]
+            members = [b"%b:%b" % (to_json(key), encode(item)) for key, item in value.items()]
+            return b"{%b}" % b",".join(members)
+
+        body = encode(request)
+        self._last_sent = sent
+        return body
 
 
 class HttpTransport:

@@ -4,6 +4,7 @@ Owns that the same run gives the same ones: everything follows from the revision
 """
 
 from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Final
 from uuid import UUID, uuid5
 
@@ -31,6 +32,7 @@ def generated(prefix: str, number: int) -> str:
     return prefix[:_LONGEST_BASE] + "".join(letters)
 
 
+@lru_cache(maxsize=256)
 def stamp(moment: datetime) -> str:
     """Return a time as metav1.Time writes it: whole seconds, UTC."""
     return moment.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
@@ -38,12 +40,12 @@ def stamp(moment: datetime) -> str:
 
 def copied(obj: Obj) -> Obj:
     """Copy a JSON object; several times quicker than copy.deepcopy."""
-    return {key: _copied(value) for key, value in obj.items()}
+    return {key: value if type(value) is str else _copied(value) for key, value in obj.items()}
 
 
 def _copied(value: object) -> object:
     if isinstance(value, dict):
-        return {key: _copied(item) for key, item in value.items()}
+        return copied(value)
     if isinstance(value, list):
         return [_copied(item) for item in value]
     return value

@@ -7,6 +7,7 @@ pkg/fields/selector.go, kubernetes v1.36.3 pkg/apis/core/v1/conversion.go (which
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource
@@ -62,6 +63,7 @@ class Matcher:
         )
 
 
+@lru_cache(maxsize=1024)
 def matcher_from(resource: Resource, label_selector: str, field_selector: str) -> Matcher:
     """Parse both selectors; raises ApiError 400 for what can't be understood."""
     return Matcher(parse_labels(label_selector), parse_fields(resource, field_selector))
