@@ -34,6 +34,7 @@ from noderotation.simulator.verdict.queries import (
     label,
     missing_successor,
     node_of,
+    pods_on,
 )
 from noderotation.simulator.verdict.singletons import SERVICE_NAME, ready_endpoints
 from noderotation.simulator.verdict.times import parse_time
@@ -215,8 +216,8 @@ def _activity(pool: Object) -> str:
 
 def _blocker(world: World, node: str) -> str:
     """Return the PDB that blocks the eviction of a Pod on the node, or an empty string."""
-    for pod in world["Pod"].values():
-        if pod.get("spec", {}).get("nodeName") != node or is_leaving(pod):
+    for pod in pods_on(world, node):
+        if is_leaving(pod):
             continue
         for budget in world["PodDisruptionBudget"].values():
             if covers(budget, pod) and available(world, budget) <= wanted_by(world, budget):

@@ -9,8 +9,15 @@ rounded up.
 from math import ceil
 
 from noderotation.simulator.verdict.case import Case
-from noderotation.simulator.verdict.history import Moment, Object
-from noderotation.simulator.verdict.queries import World, is_leaving, is_ready, node_of, selects
+from noderotation.simulator.verdict.history import Moment, Object, key_of
+from noderotation.simulator.verdict.queries import (
+    World,
+    is_leaving,
+    is_ready,
+    node_of,
+    pods_on,
+    selects,
+)
 
 WORKLOADS = ("Deployment", "StatefulSet")
 
@@ -27,8 +34,7 @@ def budgets_kept(case: Case) -> list[str]:
                 continue
             wanted, left = wanted_by(moment.world, budget), available(moment.world, budget)
             if left < wanted:
-                metadata = budget["metadata"]
-                name = f"{metadata.get('namespace', '')}/{metadata['name']}"
+                name = "/".join(key_of(budget))
                 asked = f"PodDisruptionBudget {name} needs {wanted} available, and {left} were left"
                 found.append(f"{moment.change.name} was evicted although {asked}")
     return found
@@ -41,8 +47,7 @@ def budgets_there(case: Case) -> list[str]:
         for moment in case.departures()
         if not any(
             covers(budget, pod)
-            for pod in moment.world["Pod"].values()
-            if pod.get("spec", {}).get("nodeName", "") == node_of(moment.change.object) != ""
+            for pod in pods_on(moment.world, node_of(moment.change.object))
             for budget in moment.world["PodDisruptionBudget"].values()
         )
     ]

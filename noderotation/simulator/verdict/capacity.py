@@ -14,10 +14,12 @@ from noderotation.simulator.verdict.history import Object
 from noderotation.simulator.verdict.queries import (
     SURGE_FOR,
     annotation,
+    controller_of,
     is_leaving,
     label,
     node_of,
     placeholders,
+    pods_on,
 )
 
 FINISHED = ("Succeeded", "Failed")
@@ -51,13 +53,8 @@ def room_held(case: Case) -> list[str]:
     for moment in case.deletes():
         name, claim = moment.change.name, moment.change.object
         holders = [pod for pod in placeholders(moment.world, name) if not is_leaving(pod)]
-        there = [
-            pod
-            for pod in moment.world["Pod"].values()
-            if pod.get("spec", {}).get("nodeName", "") == node_of(claim) != ""
-        ]
         held = _asked(holders)
-        for resource, wanted in _wanted(there, claim).items():
+        for resource, wanted in _wanted(pods_on(moment.world, node_of(claim)), claim).items():
             if holders and held[resource] < wanted:
                 found.append(
                     f"{name} was deleted although its placeholder reserves {resource} "
@@ -69,7 +66,7 @@ def room_held(case: Case) -> list[str]:
 def _wanted(there: Iterable[Object], claim: Object) -> Mapping[str, Fraction]:
     standing = [pod for pod in there if pod.get("status", {}).get("phase") not in FINISHED]
     leaving = [pod for pod in standing if has_to_leave(pod)]
-    daemons = _asked(pod for pod in standing if _owner(pod) == "DaemonSet")
+    daemons = _asked(pod for pod in standing if controller_of(pod)[0] == "DaemonSet")
     offered = claim.get("status", {}).get("allocatable", {})
     return {
         resource: min(amount, max(parse_amount(offered[resource]) - daemons[resource], Fraction()))
@@ -82,12 +79,7 @@ def _wanted(there: Iterable[Object], claim: Object) -> Mapping[str, Fraction]:
 def has_to_leave(pod: Object) -> bool:
     """Return whether the Pod needs another node when its Node is drained."""
     is_own = label(pod, SURGE_FOR) or annotation(pod, SURGE_FOR)
-    return not is_leaving(pod) and not is_own and _owner(pod) not in COMES_ANEW
-
-
-def _owner(pod: Object) -> str:
-    owners = pod["metadata"].get("ownerReferences", ())
-    return next((owner["kind"] for owner in owners if owner.get("controller")), "")
+    return not is_leaving(pod) and not is_own and controller_of(pod)[0] not in COMES_ANEW
 
 
 def _asked(pods: Iterable[Object]) -> defaultdict[str, Fraction]:

@@ -3,13 +3,14 @@
 :mod:`.checks` lists the checks.
 """
 
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import override
 
 from noderotation.simulator.verdict.history import Change, Moment, replay
-from noderotation.simulator.verdict.queries import POOL_LABEL, is_leaving, label
+from noderotation.simulator.verdict.queries import POOL_LABEL, World, is_leaving, label
 from noderotation.simulator.verdict.rotations import Rotation, rotations
 from noderotation.simulator.verdict.spares import is_spare
 from noderotation.simulator.verdict.times import WallClock, wall_clock
@@ -57,6 +58,12 @@ class Case:
     def clock(self) -> WallClock | None:
         """The clock that gives the time of each change, or None if no object was created in the history."""
         return wall_clock(self.changes)
+
+    @cached_property
+    def end(self) -> World:
+        """The objects after the last change."""
+        last = deque(self.moments(), maxlen=1)
+        return last[0].world if last else defaultdict(dict)
 
     def moments(self) -> Iterator[Moment]:
         """Replay the history one change at a time."""

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from noderotation.simulator.verdict.case import Case
-from noderotation.simulator.verdict.history import Change, Moment, Object, Replay
+from noderotation.simulator.verdict.history import Change, Moment, Object, Replay, key_of
 from noderotation.simulator.verdict.queries import PREFIX, anchors, annotation, lane_key, node_of
 
 MOST = 100
@@ -23,8 +23,7 @@ _OF_A_LANE = ("active-rotation-state", "moves-first", "moving", "waiting", "work
 def comes_to_rest(case: Case) -> list[str]:
     """Check that no object is changed many times within one second."""
     often = Counter(
-        (int(change.at), change.kind, change.object["metadata"].get("namespace", ""), change.name)
-        for change in case.changes
+        (int(change.at), change.kind, *key_of(change.object)) for change in case.changes
     )
     return [
         f"{kind} {name} was changed {count} times within a second"

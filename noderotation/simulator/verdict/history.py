@@ -45,6 +45,11 @@ class Moment:
     world: Mapping[str, Objects]
 
 
+def key_of(thing: Object) -> tuple[str, str]:
+    """Return the object's namespace and name."""
+    return thing["metadata"].get("namespace", ""), thing["metadata"]["name"]
+
+
 class Replay:
     """The state of all objects, to which changes are applied one at a time."""
 
@@ -54,9 +59,8 @@ class Replay:
 
     def see(self, change: Change) -> Moment:
         """Apply one change. The result's ``world`` is changed in place by the next call."""
-        metadata = change.object["metadata"]
         objects = self._world[change.kind]
-        key = (metadata.get("namespace", ""), metadata["name"])
+        key = key_of(change.object)
         before = objects.get(key)
         if change.type == "DELETED":
             objects.pop(key, None)

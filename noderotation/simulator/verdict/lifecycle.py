@@ -166,28 +166,19 @@ def marks_go_with_the_anchor(case: Case) -> list[str]:
 
 def nothing_left(case: Case) -> list[str]:
     """Check that no mark, placeholder or rotation state is left in the NodePool at the end."""
-    world: World = {}
-    last = 0
-    for moment in case.moments():
-        world, last = moment.world, moment.change.revision
-    if not world:
-        return []
-    left = marks(world, case.pool, case.set_by_operators(last))
-    return [f"at the end: {one}" for one in left + other_remains(world, case.pool)]
+    last = max((change.revision for change in case.changes), default=0)
+    left = marks(case.end, case.pool, case.set_by_operators(last))
+    return [f"at the end: {one}" for one in left + other_remains(case.end, case.pool)]
 
 
 def all_replaced(case: Case) -> list[str]:
     """Check that each original NodeClaim was rotated once and is gone, and the NodePool has not grown."""
     if not case.rotations:
         return ["there was no rotation"]
-    originals: set[str] = set()
-    now: set[str] = set()
-    for moment in case.moments():
-        if moment.change.kind == "NodeClaim":
-            claims = of_pool(moment.world, "NodeClaim", case.pool)
-            now = {one["metadata"]["name"] for one in claims}
-        if moment.change.revision < case.rotations[0].anchored.revision:
-            originals = now
+    first = case.rotations[0].anchored.revision
+    start = Case([change for change in case.changes if change.revision < first], case.pool).end
+    originals = {one["metadata"]["name"] for one in of_pool(start, "NodeClaim", case.pool)}
+    now = {one["metadata"]["name"] for one in of_pool(case.end, "NodeClaim", case.pool)}
     rotated = [one.claim for one in case.rotations if one.gone is not None]
     wrong = {
         "never rotated": originals - set(rotated),

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from noderotation.simulator.verdict.budgets import is_sent_away
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment, Object
-from noderotation.simulator.verdict.policies import specs_over
 from noderotation.simulator.verdict.queries import (
     CLOSED,
     DETACHED,
@@ -26,6 +25,7 @@ from noderotation.simulator.verdict.queries import (
     placeholders,
     record_in,
     returns_of,
+    specs_over,
 )
 from noderotation.simulator.verdict.recovery import (
     Workload,

@@ -5,22 +5,21 @@ every attempt that left its node alive must have exactly one record, and no othe
 record may be missing or have the outcome ``Unknown`` only inside a gap that the history declares.
 """
 
-import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from noderotation.simulator.verdict.deadlines import deadline_of
 from noderotation.simulator.verdict.history import Change, Object, replay
-from noderotation.simulator.verdict.queries import POOL_LABEL, label
+from noderotation.simulator.verdict.queries import POOL_LABEL, PREFIX, label
+from noderotation.simulator.verdict.times import parse_time
 
 type Period = tuple[datetime, datetime]
 type Key = tuple[str, str]
 """The UID of a NodeClaim, and the start of an attempt that left the node alive ("" for the node's end)."""
 
-_PREFIX = "noderotation.io/"
 _DISRUPTIONS = {"Drifted": "Drifted", "Empty": "Consolidated", "Underutilized": "Consolidated"}
-_UNITS = {"h": 3600, "m": 60, "s": 1}
 _ROUNDING = timedelta(seconds=2)
 """Stored times have whole seconds, and a watch reports a change a moment after it happened."""
 _PROMPT = timedelta(seconds=150)
@@ -75,7 +74,7 @@ def _ended_attempt(at: datetime, claim: Object, *, failed: bool) -> Happening:
 
 
 def _note(thing: Object, key: str) -> str:
-    return str((thing.get("metadata", {}).get("annotations") or {}).get(_PREFIX + key, ""))
+    return str((thing.get("metadata", {}).get("annotations") or {}).get(PREFIX + key, ""))
 
 
 def _failures(claim: Object) -> int:
@@ -85,29 +84,23 @@ def _failures(claim: Object) -> int:
 def _attempts_without_successor(pool: Object) -> Iterator[Key]:
     notes = pool.get("metadata", {}).get("annotations") or {}
     for key in notes:
-        if key.endswith(_PREFIX + "rotation-mode"):
+        if key.endswith(PREFIX + "rotation-mode"):
             lane = key.removesuffix("rotation-mode")
             yield notes[lane + "active-rotation-uid"], notes[lane + "draining-at"]
 
 
 def _cause(claim: Object) -> str:
     """Return who has deleted a NodeClaim, from the first version that shows the deletion."""
-    meta = claim["metadata"]
     if _note(claim, "state") == "draining":
         return "Rotated"
-    parts = re.findall(r"(\d+)([hms])", claim["spec"].get("expireAfter", ""))
-    lifetime = timedelta(seconds=sum(int(count) * _UNITS[unit] for count, unit in parts))
-    deleted = meta.get("deletionTimestamp")
-    if parts and deleted and _time(deleted) >= _time(meta["creationTimestamp"]) + lifetime:
+    deadline = deadline_of(claim)
+    deleted = claim["metadata"].get("deletionTimestamp")
+    if deadline and deleted and parse_time(deleted) >= deadline:
         return "Expired"
     for condition in claim.get("status", {}).get("conditions", ()):
         if condition["type"] == "DisruptionReason" and condition["status"] == "True":
             return _DISRUPTIONS[condition["reason"]]
     return "Deleted"
-
-
-def _time(text: str) -> datetime:
-    return datetime.fromisoformat(text)
 
 
 def _key_of(record: Object) -> Key:
@@ -142,14 +135,14 @@ def _mistakes(record: Object, real: Happening, *, in_gap: bool) -> Iterator[str]
     facts = (meta["name"], status["nodeName"], status.get("imageID"), meta["creationTimestamp"])
     if tuple(map(node.get, ("nodeClaim", "name", "imageID", "createdAt"))) != facts:
         yield "the node is described wrongly"
-    ended = _time(times["endedAt"])
-    if node.get("ageSeconds") != (ended - _time(meta["creationTimestamp"])).total_seconds():
+    ended = parse_time(times["endedAt"])
+    if node.get("ageSeconds") != (ended - parse_time(meta["creationTimestamp"])).total_seconds():
         yield "the age is wrong"
     if record["outcome"] in {"Failed", "Cancelled"}:
         if abs(ended - real.at) > _PROMPT and not in_gap:
             yield "the end is wrong"
         return
-    earliest = _time(times["lastSeenAt"]) if "lastSeenAt" in times else ended - _PROMPT
+    earliest = parse_time(times["lastSeenAt"]) if "lastSeenAt" in times else ended - _PROMPT
     if not earliest - _ROUNDING <= real.at <= ended + _ROUNDING:
         yield "the end is wrong"
 

@@ -10,7 +10,7 @@ from noderotation.simulator.verdict.capacity import FINISHED
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.deadlines import deadline_of
 from noderotation.simulator.verdict.history import Moment, Object
-from noderotation.simulator.verdict.policies import cooldown, parallelism, specs_over
+from noderotation.simulator.verdict.policies import cooldown, parallelism
 from noderotation.simulator.verdict.queries import (
     FOR_DRIFT,
     STATE,
@@ -24,6 +24,7 @@ from noderotation.simulator.verdict.queries import (
     lane_key,
     node_of,
     of_pool,
+    specs_over,
     verifications,
 )
 from noderotation.simulator.verdict.repairs import rotations_of_bad_nodes
@@ -39,7 +40,8 @@ may remember for a minute that one was not."""
 def cooldown_kept(case: Case) -> list[str]:
     """Check that a lane starts its next rotation only after the policy's cooldownAfter."""
     found: list[str] = []
-    pauses = dict(_pauses(case))
+    of_the_pool = filter(case.is_pool, case.moments())
+    pauses = {each.change.revision: cooldown(each.world, case.pool) for each in of_the_pool}
     for earlier, later in successions(case.rotations):
         pause = pauses.get(later.anchored.revision)
         if earlier.cleared is None or earlier.gone is None or pause is None:
@@ -120,12 +122,6 @@ def _passed_over(
         else:
             first = f"{other:%a %H:%M:%S}, while that of {name} was {deadline:%a %H:%M:%S}"
             yield f"{one} was skipped although it expires first: its deadline was {first}"
-
-
-def _pauses(case: Case) -> Iterator[tuple[int, timedelta]]:
-    """Return the pause that the policies required at each change of the NodePool, keyed by revision."""
-    for moment in filter(case.is_pool, case.moments()):
-        yield moment.change.revision, cooldown(moment.world, case.pool)
 
 
 def _fit(world: World, pool: str) -> Iterator[str]:

@@ -5,8 +5,14 @@ from fractions import Fraction
 from noderotation.simulator.verdict.capacity import parse_amount
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Object
-from noderotation.simulator.verdict.policies import specs_over
-from noderotation.simulator.verdict.queries import POOL_LABEL, World, host_of, label, of_pool
+from noderotation.simulator.verdict.queries import (
+    POOL_LABEL,
+    World,
+    host_of,
+    label,
+    of_pool,
+    specs_over,
+)
 
 _CHANGED_TEMPLATE = frozenset({"NodePoolDrifted", "RequirementsDrifted"})
 

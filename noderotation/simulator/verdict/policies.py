@@ -5,7 +5,7 @@ This module does not know which of several policies wins, so it uses the most le
 
 from datetime import timedelta
 
-from noderotation.simulator.verdict.defaults import as_applied, with_defaults
+from noderotation.simulator.verdict.defaults import with_defaults
 from noderotation.simulator.verdict.history import Object
 from noderotation.simulator.verdict.queries import (
     MODE,
@@ -14,17 +14,9 @@ from noderotation.simulator.verdict.queries import (
     annotation,
     lane_key,
     of_pool,
-    policies_of,
+    specs_over,
 )
 from noderotation.simulator.verdict.times import parse_duration
-
-
-def specs_over(world: World, pool: str) -> list[Object]:
-    """Return the specs of the policies that select the NodePool, with their defaults."""
-    found = world["NodePool"].get(("", pool))
-    if found is None:
-        return []
-    return [as_applied(policy["spec"], found) for policy in policies_of(world, found)]
 
 
 def parallelism(world: World, pool: str) -> int:

@@ -34,6 +34,8 @@ RETURNS = f"{PREFIX}returns"
 REPAIR = f"{PREFIX}repair"
 DETACHED = f"pod-template-hash.{PREFIX}detached"
 HELD = f"{PREFIX}held"
+FAILED_PULL = frozenset({"ErrImagePull", "ImagePullBackOff"})
+"""The kubelet alternates between these reasons for as long as a pull fails."""
 _OF_A_HELD_NODE = frozenset({HELD, DO_NOT_DISRUPT_OWNED})
 """The marks that keep Karpenter away from a Drifted Node, if its NodePool's manifest lists the budgets."""
 _OF_A_CLOSED_NODE = frozenset(
@@ -154,6 +156,17 @@ def of_pool(world: World, kind: str, pool: str) -> Iterator[Object]:
     return (thing for thing in world[kind].values() if label(thing, POOL_LABEL) == pool)
 
 
+def pods_on(world: World, node: str) -> list[Object]:
+    """Return the Pods that are bound to the Node. The empty name of a missing Node has none."""
+    return [p for p in world["Pod"].values() if node and p.get("spec", {}).get("nodeName") == node]
+
+
+def controller_of(thing: Object) -> tuple[str, str]:
+    """Return the kind and the name of the object's controller. Both are empty if it has none."""
+    owners = thing["metadata"].get("ownerReferences", ())
+    return next(((one["kind"], one["name"]) for one in owners if one.get("controller")), ("", ""))
+
+
 def policies_of(world: World, pool: Object) -> list[Object]:
     """Return the RotationPolicies that select a NodePool."""
     return [
@@ -161,6 +174,14 @@ def policies_of(world: World, pool: Object) -> list[Object]:
         for policy in world["RotationPolicy"].values()
         if selects(policy["spec"].get("nodePoolSelector", {}), pool)
     ]
+
+
+def specs_over(world: World, pool: str) -> list[Object]:
+    """Return the specs of the policies that select the NodePool, with their defaults."""
+    found = world["NodePool"].get(("", pool))
+    if found is None:
+        return []
+    return [as_applied(policy["spec"], found) for policy in policies_of(world, found)]
 
 
 def placeholders(world: World, claim: str | None = None) -> Iterator[Object]:
@@ -208,25 +229,21 @@ def missing_placeholder(world: World, pool: str, claim: str, node: str) -> str |
     if not pods:
         return "there is no placeholder"
     is_running = pods[0].get("status", {}).get("phase") == "Running"
-    if not is_running and not (_lacks_its_image(pods[0]) and _moving_specs(world, pool)):
+    lacks_its_image = waiting_reasons(pods[0]) & FAILED_PULL
+    if not is_running and not (lacks_its_image and _moving_specs(world, pool)):
         return "the placeholder is not Running"
     return _why_unusable(world, pool, _host_of_placeholder(world, claim), node)
 
 
-def _lacks_its_image(pod: Object) -> bool:
+def waiting_reasons(pod: Object) -> set[str | None]:
+    """Return the reasons for which the Pod's containers are waiting."""
     states = (each.get("state", {}) for each in pod.get("status", {}).get("containerStatuses", ()))
-    reasons = {each.get("waiting", {}).get("reason") for each in states}
-    # The kubelet alternates between the two for as long as the pull fails.
-    return bool(reasons & {"ErrImagePull", "ImagePullBackOff"})
+    return {each.get("waiting", {}).get("reason") for each in states}
 
 
 def _moving_specs(world: World, pool: str) -> list[Object]:
     """Return the specs of the policies under which the NodePool's Pods are moved, and so can go back."""
-    own = world["NodePool"].get(("", pool))
-    if own is None:
-        return []
-    specs = (as_applied(policy["spec"], own) for policy in policies_of(world, own))
-    return [spec for spec in specs if spec["strategy"] == "MoveFirst"]
+    return [spec for spec in specs_over(world, pool) if spec["strategy"] == "MoveFirst"]
 
 
 def _may_succeed(world: World, pool: str, host: Object) -> bool:

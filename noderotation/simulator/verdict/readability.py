@@ -4,11 +4,11 @@ The checks can then trust their input. An invalid history is a violation, becaus
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from pydantic import ValidationError
 
-from noderotation.simulator.verdict.history import Change
+from noderotation.simulator.verdict.history import Change, replay
 from noderotation.simulator.verdict.schemas import ANY_OTHER, SCHEMAS
 
 FARTHEST = 10.0**10
@@ -25,7 +25,7 @@ def readable(changes: Sequence[Change]) -> tuple[list[Change], list[str]]:
             understood.append(change)
         else:
             problems.append(f"a recorded change is invalid: {problem}")
-    return understood, problems + _holes(understood)
+    return understood, [*problems, *_holes(understood)]
 
 
 def _misshapen(change: Change) -> str | None:
@@ -48,21 +48,11 @@ def _misshapen(change: Change) -> str | None:
     return None
 
 
-def _holes(changes: Sequence[Change]) -> list[str]:
+def _holes(changes: Sequence[Change]) -> Iterator[str]:
     """Describe each change of an object that did not exist, and each addition of one that already did."""
-    there: set[tuple[str, str, str]] = set()
-    problems: list[str] = []
-    for change in sorted(changes, key=lambda one: one.revision):
-        metadata = change.object["metadata"]
-        key = (change.kind, metadata.get("namespace", ""), metadata["name"])
-        if (change.type == "ADDED") == (key in there):
+    for moment in replay(changes):
+        change, was_there = moment.change, moment.before is not None
+        if (change.type == "ADDED") == was_there:
             what = f"{change.kind} {change.name} is {change.type}"
-            known = "the object already existed" if key in there else "the object did not exist"
-            problems.append(
-                f"the history has a gap before revision {change.revision}: {what}, though {known}"
-            )
-        if change.type == "DELETED":
-            there.discard(key)
-        else:
-            there.add(key)
-    return problems
+            known = "the object already existed" if was_there else "the object did not exist"
+            yield f"the history has a gap before revision {change.revision}: {what}, though {known}"

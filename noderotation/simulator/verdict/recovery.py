@@ -18,6 +18,7 @@ from noderotation.simulator.verdict.queries import (
     is_ready,
     label,
     node_of,
+    pods_on,
 )
 
 REPLICATED = frozenset({"Deployment", "StatefulSet"})
@@ -54,12 +55,6 @@ def workload_of(pod: Object) -> Workload | None:
     return Workload(kind, pod["metadata"].get("namespace", ""), name)
 
 
-def ready_pods_on(world: World, node: str) -> list[Object]:
-    """Return the Node's Ready Pods that need another node after a drain."""
-    there = (pod for pod in world["Pod"].values() if pod.get("spec", {}).get("nodeName") == node)
-    return [pod for pod in there if is_ready(pod) and has_to_leave(pod)]
-
-
 def begins_our_drain(case: Case, moment: Moment) -> bool:
     """Return whether noderotation deletes a NodeClaim of the pool in order to rotate it."""
     return case.is_delete(moment) and annotation(moment.change.object, STATE) == "draining"
@@ -73,10 +68,8 @@ def pods_wanted(world: World, workload: Workload) -> int:
     spec = controller.get("spec", {})
     if workload.kind != "Job":
         return int(spec.get("replicas", 1))
-    parallelism, succeeded = (
-        spec.get("parallelism", 1),
-        controller.get("status", {}).get("succeeded", 0),
-    )
+    parallelism = spec.get("parallelism", 1)
+    succeeded = controller.get("status", {}).get("succeeded", 0)
     return int(min(parallelism, spec.get("completions", parallelism) - succeeded))
 
 
@@ -98,7 +91,8 @@ class Recoveries:
             if change.type != "DELETED" and is_ready(change.object):
                 self._ready[workload_of(change.object)] += 1
         elif begins_our_drain(self._case, moment):
-            moved = map(workload_of, ready_pods_on(moment.world, node_of(change.object)))
+            there = pods_on(moment.world, node_of(change.object))
+            moved = (workload_of(pod) for pod in there if is_ready(pod) and has_to_leave(pod))
             counts = {workload: self._ready[workload] for workload in moved if workload is not None}
             self.drains[change.name] = Drain(change.name, counts)
 

@@ -8,11 +8,13 @@ from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment, Object
 from noderotation.simulator.verdict.queries import (
     DETACHED,
+    FAILED_PULL,
     annotation,
     has_condition,
     is_leaving,
     is_ready,
     label,
+    waiting_reasons,
 )
 
 _NEVER_READY = "sandbox.noderotation.io/ready-after"
@@ -89,14 +91,12 @@ def fails_because_of(node: Object, pod: Object) -> bool:
     owners = {owner["kind"] for owner in pod["metadata"].get("ownerReferences", ())}
     if not owners or "DaemonSet" in owners or is_ready(pod) or is_leaving(pod):
         return False
-    status = pod.get("status", {})
     if annotation(node, _NEVER_READY) == "never":
-        return bool(status.get("phase") == "Running")
-    states = (each.get("state", {}) for each in status.get("containerStatuses", ()))
-    reasons = {each.get("waiting", {}).get("reason") for each in states}
+        return bool(pod.get("status", {}).get("phase") == "Running")
+    reasons = waiting_reasons(pod)
     if annotation(node, _LEAKS):
         return "CrashLoopBackOff" in reasons
-    if annotation(node, _LACKS_REGISTRY) and reasons & {"ErrImagePull", "ImagePullBackOff"}:
+    if annotation(node, _LACKS_REGISTRY) and reasons & FAILED_PULL:
         return True
     rejected = (annotation(node, _REJECTS) or "").split(",")
     return any(each.get("image") in rejected for each in pod["spec"].get("containers", ()))

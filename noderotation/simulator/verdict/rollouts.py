@@ -4,7 +4,7 @@
 """
 
 from noderotation.simulator.verdict.case import Case
-from noderotation.simulator.verdict.history import Moment
+from noderotation.simulator.verdict.history import key_of
 from noderotation.simulator.verdict.queries import annotation
 
 PREFIX = "graceful-drain.stonal.com/"
@@ -23,28 +23,18 @@ def one_rollout_each(case: Case) -> list[str]:
         marker, uid = annotation(thing, ROLLED_FOR), annotation(thing, LAST_POD_UID)
         if marker is None or uid is None or marker == annotation(moment.before, ROLLED_FOR):
             continue
-        for_it = rolled.setdefault((*_key(moment), uid), set())
+        for_it = rolled.setdefault((*key_of(thing), uid), set())
         for_it.add(marker)
         if len(for_it) > 1:
-            place, name = _key(moment)
+            place, name = key_of(thing)
             found.append(f"Deployment {place}/{name} was rolled out again for Pod {uid}")
     return found
 
 
 def tracking_ends(case: Case) -> list[str]:
     """Check that no Deployment is still tracked at the end."""
-    tracked: dict[tuple[str, str], bool] = {}
-    for moment in case.moments():
-        if moment.change.kind == "Deployment":
-            is_there = moment.change.type != "DELETED"
-            mark = annotation(moment.change.object, TRACKED)
-            tracked[_key(moment)] = is_there and mark is not None
     return [
         f"at the end: Deployment {place}/{name} is still tracked"
-        for (place, name), is_tracked in tracked.items()
-        if is_tracked
+        for (place, name), deployment in case.end["Deployment"].items()
+        if annotation(deployment, TRACKED) is not None
     ]
-
-
-def _key(moment: Moment) -> tuple[str, str]:
-    return moment.change.object["metadata"].get("namespace", ""), moment.change.name

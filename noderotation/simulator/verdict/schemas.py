@@ -1,6 +1,6 @@
 """Defines the fields that the checks read from each kind of object, and their types.
 
-Other fields are not validated.
+Other fields are not validated. The checks read the original objects, never what a validator returns.
 """
 
 from collections.abc import Mapping
@@ -13,21 +13,6 @@ from pydantic import AfterValidator, Field, TypeAdapter
 from noderotation.simulator.verdict.capacity import parse_amount
 from noderotation.simulator.verdict.times import DAYS, parse_duration, parse_time
 from noderotation.simulator.verdict.windows import parse_clock
-
-
-def _time(text: str) -> str:
-    parse_time(text)
-    return text
-
-
-def _duration(text: str) -> str:
-    parse_duration(text)
-    return text
-
-
-def _clock(text: str) -> str:
-    parse_clock(text)
-    return text
 
 
 def _day(text: str) -> str:
@@ -44,16 +29,12 @@ def _zone(text: str) -> str:
     return text
 
 
-def _quantity(text: int | str) -> int | str:
-    parse_amount(text)
-    return text
-
-
 _Labels = dict[str, str]
 _Name = Annotated[str, Field(min_length=1)]
-_Time = Annotated[str, AfterValidator(_time)]
-_Clock = Annotated[str, AfterValidator(_clock)]
-_Quantity = Annotated[int | str, AfterValidator(_quantity)]
+_Time = Annotated[str, AfterValidator(parse_time)]
+_Duration = Annotated[str, AfterValidator(parse_duration)]
+_Clock = Annotated[str, AfterValidator(parse_clock)]
+_Quantity = Annotated[int | str, AfterValidator(parse_amount)]
 _Amount = Annotated[int, Field(ge=0)] | Annotated[str, Field(pattern=r"^[0-9]{1,9}%$")]
 
 
@@ -138,7 +119,7 @@ class _Pod(_Object, total=False):
 
 
 class _ClaimSpec(TypedDict, total=False):
-    expireAfter: Annotated[str, AfterValidator(_duration)]
+    expireAfter: _Duration
 
 
 class _ClaimStatus(_Conditions, total=False):
@@ -243,12 +224,12 @@ _Percentage = Annotated[str, Field(pattern="^[0-9]{1,3}%$")]
 class _Surge(TypedDict, total=False):
     parallelism: int | _Percentage
     maxUnavailable: int | _Percentage
-    cooldownAfter: Annotated[str, AfterValidator(_duration)]
+    cooldownAfter: _Duration
 
 
 class _Drift(TypedDict, total=False):
-    soak: Annotated[str, AfterValidator(_duration)]
-    deadline: Annotated[str, AfterValidator(_duration)]
+    soak: _Duration
+    deadline: _Duration
 
 
 class _PolicySpec(TypedDict, total=False):

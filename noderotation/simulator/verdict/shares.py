@@ -11,6 +11,7 @@ from noderotation.simulator.verdict.queries import (
     is_leaving,
     label,
     node_of,
+    pods_on,
 )
 
 _IN_ROTATION = frozenset({"pending", "moving", "draining"})
@@ -41,9 +42,9 @@ def shares_are_kept(case: Case) -> list[str]:
         world = moment.world
         claims = (c for c in world["NodeClaim"].values() if annotation(c, STATE) in _IN_ROTATION)
         nodes = {rotation.node, *map(node_of, claims)}
-        pods = [p for p in world["Pod"].values() if _host(p) in nodes and not is_leaving(p)]
+        pods = [pod for node in nodes for pod in pods_on(world, node) if not is_leaving(pod)]
         for name, own, limit in _limits(world, case.pool, pods):
-            hosts = set(map(_host, own))
+            hosts = {pod["spec"]["nodeName"] for pod in own}
             if len(own) > limit and rotation.node in hosts and len(hosts) > 1:
                 found.append(
                     f"the rotation of {rotation.claim} started although {len(own)} Pods of {name} were"
@@ -69,7 +70,3 @@ def _limits(world: World, pool: str, pods: list[Object]) -> list[tuple[str, list
         (f"PDB {name}", [pod for pod in pods if covers(budget, pod)], spared_by(world, budget))
         for (_, name), budget in world["PodDisruptionBudget"].items()
     ]
-
-
-def _host(pod: Object) -> str:
-    return str(pod.get("spec", {}).get("nodeName", "-"))

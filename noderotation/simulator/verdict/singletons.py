@@ -4,20 +4,21 @@ A singleton is a Deployment with one replica and a strategy that starts the new 
 itself is no violation, and neither is an eviction after the rollout has timed out.
 """
 
-from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import timedelta
 
 from noderotation.simulator.verdict.budgets import is_sent_away
 from noderotation.simulator.verdict.case import Case
-from noderotation.simulator.verdict.history import Moment, Object
+from noderotation.simulator.verdict.history import Moment, Object, key_of
 from noderotation.simulator.verdict.queries import (
     World,
     annotation,
+    controller_of,
     is_leaving,
     is_ready,
     label,
     node_of,
+    pods_on,
 )
 from noderotation.simulator.verdict.rollouts import LAST_POD_UID, PREFIX
 from noderotation.simulator.verdict.times import SLACK, parse_duration
@@ -61,14 +62,9 @@ def ready_endpoint_remains(case: Case) -> list[str]:
 def singletons_there(case: Case) -> list[str]:
     """Check that at least one deleted node ran the Ready Pod of a singleton behind a Service."""
     for moment in case.departures():
-        node = node_of(moment.change.object)
-        for pod in moment.world["Pod"].values():
-            if (
-                pod.get("spec", {}).get("nodeName", "") == node != ""
-                and is_ready(pod)
-                and _singleton_of(moment.world, pod)
-                and _is_behind_a_service(moment.world, pod)
-            ):
+        world = moment.world
+        for pod in filter(is_ready, pods_on(world, node_of(moment.change.object))):
+            if _is_singleton(world, owner_of(world, pod)) and _is_behind_a_service(world, pod):
                 return []
     return ["no Pod on any of the deleted nodes was the only one of a Deployment, behind a Service"]
 
@@ -83,9 +79,12 @@ def ready_pods(world: World, deployment: tuple[str, str]) -> list[Object]:
 def owner_of(world: World, pod: Object) -> tuple[str, str] | None:
     """Return the namespace and name of the Deployment that owns the Pod's ReplicaSet."""
     namespace = pod["metadata"].get("namespace", "")
-    replica_set = world["ReplicaSet"].get((namespace, _controller(pod, "ReplicaSet")))
-    name = "" if replica_set is None else _controller(replica_set, "Deployment")
-    return (namespace, name) if name else None
+    kind, name = controller_of(pod)
+    replica_set = world["ReplicaSet"].get((namespace, name))
+    if kind != "ReplicaSet" or replica_set is None:
+        return None
+    kind, name = controller_of(replica_set)
+    return (namespace, name) if kind == "Deployment" and name else None
 
 
 def ready_endpoints(moment: Moment) -> list[Object]:
@@ -131,41 +130,24 @@ class _Watch:
         elif moment.change.kind == "Pod":
             owner = owner_of(moment.world, thing)
             if owner is not None:
-                self.owners[_key(thing)] = owner
-                self.uids[_key(thing)] = thing["metadata"].get("uid", "")
+                self.owners[key_of(thing)] = owner
+                self.uids[key_of(thing)] = thing["metadata"].get("uid", "")
 
     def promised_to(self, moment: Moment, pod: Object) -> tuple[str, str] | None:
         """Return the singleton whose Pod must stay, or None if the Pod is not protected at this moment."""
-        owner = self.owners.get(_key(pod))
-        deployment = None if owner is None else moment.world["Deployment"].get(owner)
-        if deployment is None or not _is_singleton(deployment):
+        owner = self.owners.get(key_of(pod))
+        if owner is None or not _is_singleton(moment.world, owner):
             return None
-        since = self.since.get(self.uids[_key(pod)])
+        since = self.since.get(self.uids[key_of(pod)])
         waited = since is not None and timedelta(seconds=moment.change.at - since) + SLACK
-        return None if waited and waited >= _timeout(deployment) else owner
+        return None if waited and waited >= _timeout(moment.world["Deployment"][owner]) else owner
 
 
-def _key(thing: Object) -> tuple[str, str]:
-    return thing["metadata"].get("namespace", ""), thing["metadata"]["name"]
-
-
-def _controller(thing: Object, kind: str) -> str:
-    """Return the name of the object's controller, if the controller is of this kind."""
-    for one in thing["metadata"].get("ownerReferences", ()):
-        if one.get("controller") and one["kind"] == kind:
-            name: str = one["name"]
-            return name
-    return ""
-
-
-def _singleton_of(world: World, pod: Object) -> bool:
-    owner = owner_of(world, pod)
-    deployment = None if owner is None else world["Deployment"].get(owner)
-    return deployment is not None and _is_singleton(deployment)
-
-
-def _is_singleton(deployment: Object) -> bool:
+def _is_singleton(world: World, key: tuple[str, str] | None) -> bool:
     """Return whether the Deployment has one replica and starts a new Pod before it removes the old one."""
+    deployment = None if key is None else world["Deployment"].get(key)
+    if deployment is None:
+        return False
     spec = deployment.get("spec", {})
     return (
         spec.get("replicas", 1) == 1
@@ -197,10 +179,10 @@ def _timeout(deployment: Object) -> timedelta:
 
 
 def _was_taken(world: World, pod: Object) -> bool:
-    there = world["Pod"].get(_key(pod))
+    there = world["Pod"].get(key_of(pod))
     return there is None or is_leaving(there)
 
 
 def _is_behind_a_service(world: World, pod: Object) -> bool:
-    slices: Iterator[Object] = iter(world["EndpointSlice"].values())
-    return any(_key(pod) == _key(one) for each in slices for one in ready_in(each))
+    slices = world["EndpointSlice"].values()
+    return any(key_of(pod) == key_of(one) for each in slices for one in ready_in(each))

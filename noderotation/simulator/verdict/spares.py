@@ -8,6 +8,7 @@ from noderotation.simulator.verdict.queries import (
     candidates,
     is_leaving,
     node_of,
+    pods_on,
 )
 
 
@@ -27,7 +28,6 @@ def is_spare(moment: Moment, pool: str) -> bool:
     has_moved = any(annotation(c, STATE) == "moving" for c in unfinished)
     return all(
         any(owner["kind"] == "DaemonSet" for owner in pod["metadata"].get("ownerReferences", ()))
-        for pod in world["Pod"].values()
-        if pod.get("spec", {}).get("nodeName", "") == node_of(claim) != ""
+        for pod in pods_on(world, node_of(claim))
         if not (has_moved and is_leaving(pod))
     )

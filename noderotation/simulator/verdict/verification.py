@@ -10,7 +10,7 @@ from math import inf
 
 from noderotation.simulator.verdict.case import Case
 from noderotation.simulator.verdict.history import Moment, Object
-from noderotation.simulator.verdict.policies import cooldown, seconds_of, specs_over
+from noderotation.simulator.verdict.policies import cooldown, seconds_of
 from noderotation.simulator.verdict.queries import (
     DO_NOT_DISRUPT,
     SURGE_FOR,
@@ -19,6 +19,7 @@ from noderotation.simulator.verdict.queries import (
     is_leaving,
     is_ready,
     node_of,
+    specs_over,
     verifications,
 )
 from noderotation.simulator.verdict.recovery import REPLICATED, Drain, Recoveries, pods_wanted

@@ -21,6 +21,7 @@ from noderotation.simulator.verdict.queries import (
     is_leaving,
     label,
     node_of,
+    pods_on,
     waiting_drains,
 )
 from noderotation.simulator.verdict.recovery import REPLICATED, Recoveries
@@ -30,8 +31,7 @@ from noderotation.simulator.verdict.times import SLACK
 
 def workloads_on(world: World, node: str) -> set[str]:
     """Return the workloads that lose a Pod when the Node is drained."""
-    there = (p for p in world["Pod"].values() if p.get("spec", {}).get("nodeName") == node)
-    return {name for pod in there for name in _workloads_of(world, pod)}
+    return {name for pod in pods_on(world, node) for name in _workloads_of(world, pod)}
 
 
 def _workloads_of(world: World, pod: Object) -> list[str]:

@@ -20,7 +20,6 @@ from noderotation.simulator.verdict.moves import (
 )
 from noderotation.simulator.verdict.operators import forbidden_stay, operators_marks_kept
 from noderotation.simulator.verdict.order import cooldown_kept
-from noderotation.simulator.verdict.policies import specs_over
 from noderotation.simulator.verdict.queries import (
     DETACHED,
     DO_NOT_DISRUPT,
@@ -39,6 +38,7 @@ from noderotation.simulator.verdict.queries import (
     lane_key,
     node_of,
     record_in,
+    specs_over,
 )
 from noderotation.simulator.verdict.recovery import Workload, pods_wanted, workload_of
 from noderotation.simulator.verdict.shares import shares_are_kept
