@@ -8,6 +8,7 @@ from typing import Any
 
 type Obj = dict[str, Any]
 """A decoded JSON object."""
+type Key = tuple[str, str]
 
 
 def metadata_of(obj: Obj) -> Obj:
@@ -26,6 +27,11 @@ def namespace_of(obj: Obj) -> str:
     """Return the namespace, empty for a cluster-scoped object."""
     namespace: str = metadata_of(obj).get("namespace", "")
     return namespace
+
+
+def key_of(obj: Obj) -> Key:
+    """Return the namespace and the name."""
+    return namespace_of(obj), name_of(obj)
 
 
 def uid_of(obj: Obj) -> str:

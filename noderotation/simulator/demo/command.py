@@ -1,6 +1,5 @@
 """The command ``noderotation demo``: its flags, its output files, and its handling of signals."""
 
-import io
 import json
 import logging
 import os
@@ -9,7 +8,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import TextIO, override
+from typing import override
 
 import click
 from rich.console import Console
@@ -167,25 +166,15 @@ def _claim(path: Path) -> HistoryFile:
         raise click.BadParameter(message, param_hint="--history") from error
 
 
-class _Nowhere(io.StringIO):
-    """Drops what is written."""
-
-    @override
-    def write(self, text: str) -> int:
-        return len(text)
-
-
 @contextmanager
 def _logging_to(path: Path | None) -> Iterator[None]:
     """Send the log of the hooks and of the cluster's controllers to a file, or nowhere."""
-    with ExitStack() as stack:
-        stream: TextIO = _Nowhere()
-        if path is not None:
-            try:
-                stream = stack.enter_context(path.open("w", encoding="utf-8"))
-            except OSError as error:
-                message = f"Cannot write {path}: {error.strerror}."
-                raise click.BadParameter(message, param_hint="--log") from error
+    try:
+        stream = (path or Path(os.devnull)).open("w", encoding="utf-8")
+    except OSError as error:
+        message = f"Cannot write {path}: {error.strerror}."
+        raise click.BadParameter(message, param_hint="--log") from error
+    with stream:
         configure("error" if path is None else "info", stream)
         handler = logging.StreamHandler(stream)
         logger = logging.getLogger("noderotation.simulator")

@@ -19,6 +19,7 @@ from functools import partial
 from typing import Final
 
 from hooks import names
+from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -98,7 +99,7 @@ class Scenario:
         state = annotations_of(event.obj).get(names.STATE)
         if state == names.DRAINING and turn in {LOST, FALTERING, CLOSED} and self._is_first(turn):
             self._between_the_two_writes(turn, claim)
-        elif turn == HOSTED and _is_drained(event.obj) and self._is_first(HOSTED):
+        elif turn == HOSTED and is_true(event.obj, "Drained") and self._is_first(HOSTED):
             self._later(event.at, self._cordon_host)
         if turn == BLOCKED and is_terminating(event.obj) and self._is_first(BLOCKED):
             # A PDB that blocks before the delete would make noderotation skip the node instead.
@@ -199,8 +200,3 @@ class Scenario:
 
     def _revision_of(self, node: str) -> int:
         return int(metadata_of(self._store.get(NODES, "", node))["resourceVersion"])
-
-
-def _is_drained(claim: Obj) -> bool:
-    conditions = claim.get("status", {}).get("conditions", ())
-    return any(one["type"] == "Drained" and one["status"] == "True" for one in conditions)

@@ -2,9 +2,8 @@
 
 from datetime import datetime, timedelta
 from math import ceil
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -29,7 +28,7 @@ _TARGETS: Final = {each.kind: each for each in (DEPLOYMENTS, STATEFULSETS)}
 class Autoscalers(LevelTriggeredController):
     """Sets the replicas of each target to the load, within the autoscaler's limits."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({AUTOSCALERS, PODS, *_TARGETS.values()})
+    watches = frozenset({AUTOSCALERS, PODS, *_TARGETS.values()})
 
     @override
     def reconcile(self, now: datetime) -> None:
@@ -46,28 +45,26 @@ class Autoscalers(LevelTriggeredController):
             notes = annotations_of(autoscaler)
             needed = [int(notes[LOAD])] if LOAD in notes else []
             if MEMORY in notes:
-                needed.append(self._needed_for_memory(target, float(notes[MEMORY]), now))
+                needed.append(self._needed_for_memory(target, float(notes[MEMORY])))
             if not needed:
                 continue
             wanted = min(max(*needed, spec.get("minReplicas", 1)), spec["maxReplicas"])
             if wanted != target["spec"]["replicas"]:
                 self.store.patch(*where, {"spec": {"replicas": wanted}}, MERGE_PATCH)
 
-    def _needed_for_memory(self, target: Obj, share: float, now: datetime) -> int:
+    def _needed_for_memory(self, target: Obj, share: float) -> int:
         """Return the share times the number of Pods that the selector matches, whoever owns them."""
         labels = target["spec"]["selector"]["matchLabels"].items()
         starts = [
             pod.get("status", {}).get("startTime")
-            for pod in self.store.all(PODS)
-            if namespace_of(pod) == namespace_of(target) and labels <= labels_of(pod).items()
-            if not is_terminating(pod)
+            for pod in self.store.all(PODS, namespace_of(target))
+            if labels <= labels_of(pod).items() and not is_terminating(pod)
         ]
         replicas: int = target["spec"]["replicas"]
         if not starts or not all(starts) or abs(1 - share) <= _TOLERANCE:
             return replicas
         # While a Pod has no metrics, a usage below the target causes no scale-up.
         measured = datetime.fromisoformat(max(starts)) + _FIRST_METRICS
-        if now < measured:
-            self.wake_at(measured)
+        if not self.is_due(measured):
             return replicas
         return ceil(share * len(starts))

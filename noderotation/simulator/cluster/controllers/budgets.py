@@ -8,9 +8,8 @@ updatePdbStatus, failSafe) and component-helpers ``apps/poddisruptionbudget/help
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import set_condition
 from noderotation.simulator.cluster.controllers.intorstring import scaled
 from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
@@ -49,9 +48,7 @@ _SCALABLE: Final = {
 class Budgets(NamespacedController):
     """Counts the Pods of each budget."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset(
-        {PODDISRUPTIONBUDGETS, PODS, *_SCALABLE.values()}
-    )
+    watches = frozenset({PODDISRUPTIONBUDGETS, PODS, *_SCALABLE.values()})
 
     @override
     def reconcile_namespace(self, namespace: str, now: datetime) -> None:

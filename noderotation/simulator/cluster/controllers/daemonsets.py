@@ -8,12 +8,11 @@ aren't modelled. Seen in Kubernetes v1.36.3 ``pkg/controller/daemon/daemon_contr
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.intorstring import scaled
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
-from noderotation.simulator.cluster.controllers.podfacts import is_owned_by, is_ready
+from noderotation.simulator.cluster.controllers.podfacts import is_ready
 from noderotation.simulator.cluster.controllers.template import hash_of, pod_from
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -22,7 +21,6 @@ from noderotation.simulator.cluster.objects import (
     labels_of,
     metadata_of,
     name_of,
-    namespace_of,
     uid_of,
 )
 from noderotation.simulator.cluster.scheduling.nodeaffinity import (
@@ -50,7 +48,7 @@ _TOLERATED: Final = (
 class DaemonSets(LevelTriggeredController):
     """Creates and deletes Pods Node by Node."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({DAEMONSETS, NODES, PODS})
+    watches = frozenset({DAEMONSETS, NODES, PODS})
 
     @override
     def reconcile(self, now: datetime) -> None:
@@ -67,9 +65,8 @@ class DaemonSets(LevelTriggeredController):
     def _pods(self, daemon_set: Obj) -> dict[str, list[Obj]]:
         """Return the Pods by the Node that they are on or made for."""
         found: dict[str, list[Obj]] = {}
-        for pod in self.store.all(PODS, namespace_of(daemon_set)):
-            if is_owned_by(pod, uid_of(daemon_set)):
-                found.setdefault(_target(pod), []).append(pod)
+        for pod in self.owned(PODS, daemon_set):
+            found.setdefault(_target(pod), []).append(pod)
         return found
 
     def _manage(self, daemon_set: Obj, template: Obj, nodes: Sequence[Obj]) -> set[str]:

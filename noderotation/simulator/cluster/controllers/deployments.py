@@ -8,9 +8,8 @@ Owns the ReplicaSets of each Deployment, revisions included. Leaves sizes to
 
 from collections.abc import Mapping
 from datetime import datetime
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of
 from noderotation.simulator.cluster.controllers.deploymentstatus import (
     CREATED,
@@ -25,7 +24,6 @@ from noderotation.simulator.cluster.controllers.deploymentstatus import (
     times_out_at,
 )
 from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
-from noderotation.simulator.cluster.controllers.podfacts import is_owned_by
 from noderotation.simulator.cluster.controllers.rollout import (
     DESIRED,
     HASH,
@@ -43,7 +41,6 @@ from noderotation.simulator.cluster.controllers.template import hash_of, owner_r
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
-    controller_ref,
     generation_of,
     is_terminating,
     labels_of,
@@ -73,7 +70,7 @@ _NOT_COPIED: Final = frozenset(
 class Deployments(NamespacedController):
     """Brings each Deployment one step further."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({DEPLOYMENTS, REPLICASETS, PODS})
+    watches = frozenset({DEPLOYMENTS, REPLICASETS, PODS})
 
     @override
     def reconcile_namespace(self, namespace: str, now: datetime) -> None:
@@ -84,14 +81,8 @@ class Deployments(NamespacedController):
 
     def _family(self, deployment: Obj) -> Family:
         """Read a Deployment and its ReplicaSets as they are now."""
-        namespace = namespace_of(deployment)
-        present = self.store.get(DEPLOYMENTS, namespace, name_of(deployment))
-        owned = [
-            one
-            for one in self.store.all(REPLICASETS, namespace)
-            if is_owned_by(one, uid_of(present))
-        ]
-        return Family.of(present, owned)
+        present = self.store.get(DEPLOYMENTS, namespace_of(deployment), name_of(deployment))
+        return Family.of(present, self.owned(REPLICASETS, present))
 
     def _act(self, family: Family, now: datetime) -> bool:
         """Change ReplicaSets; tell whether this is a rollout, whose progress counts."""
@@ -106,9 +97,8 @@ class Deployments(NamespacedController):
             if is_paused:
                 self._clean_up(family)
             return False
-        if self._create_or_resize(family, now):
-            return True
-        if is_complete(family, deployment.get("status") or {}):
+        has_acted = self._create_or_resize(family, now)
+        if not has_acted and is_complete(family, deployment.get("status") or {}):
             self._clean_up(family)
         return True
 
@@ -128,11 +118,7 @@ class Deployments(NamespacedController):
     def _old_pods_run(self, family: Family) -> bool:
         if any(count_of(one, "replicas") > 0 for one in family.old):
             return True
-        owners = {uid_of(one) for one in family.old}
-        return any(
-            (controller_ref(pod) or {}).get("uid") in owners and not is_finished(pod)
-            for pod in self.store.all(PODS, namespace_of(family.deployment))
-        )
+        return any(not is_finished(pod) for one in family.old for pod in self.owned(PODS, one))
 
     # --- ReplicaSets ---
 
@@ -232,11 +218,8 @@ class Deployments(NamespacedController):
         if is_known or is_terminating(deployment):
             return
         told = (PAUSED, "Deployment is paused") if is_paused else (RESUMED, "Deployment is resumed")
-
-        def noted(it: Obj) -> None:
-            note(it, progress("Unknown", *told), now)
-
-        self.modify(DEPLOYMENTS, deployment, noted, "status")
+        condition = progress("Unknown", *told)
+        self.modify(DEPLOYMENTS, deployment, lambda it: note(it, condition, now), "status")
 
     def _report(self, deployment: Obj, now: datetime, *, is_rollout: bool) -> None:
         family = self._family(deployment)

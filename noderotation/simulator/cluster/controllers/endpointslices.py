@@ -7,9 +7,8 @@ v0.36.3 ``reconciler.go``, ``utils.go`` (podToEndpoint, FindPort, ShouldPodBeInE
 
 from collections.abc import Iterator
 from datetime import datetime
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.controllers.podfacts import is_ready
 from noderotation.simulator.cluster.controllers.template import owner_reference
@@ -33,7 +32,7 @@ _ZONE: Final = "topology.kubernetes.io/zone"
 class EndpointSlices(LevelTriggeredController):
     """Brings the slice of each Service up to date."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({SERVICES, PODS, NODES, ENDPOINTSLICES})
+    watches = frozenset({SERVICES, PODS, NODES, ENDPOINTSLICES})
 
     @override
     def reconcile(self, now: datetime) -> None:

@@ -8,7 +8,7 @@ processDeletingDependentsItem) and ``graph_builder.go`` (processTransitions).
 """
 
 from datetime import datetime
-from typing import ClassVar, override
+from typing import override
 
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.clock import VirtualClock
@@ -35,7 +35,7 @@ type _Item = tuple[Resource, str, str]
 class GarbageCollector(LevelTriggeredController):
     """Follows owner references."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset(SERVED) - {EVENTS}
+    watches = frozenset(SERVED) - {EVENTS}
 
     def __init__(self, store: ObjectStore, clock: VirtualClock) -> None:
         super().__init__(store, clock)

@@ -8,17 +8,11 @@ and indexed Jobs are not modelled, so an evicted Pod is always replaced. The num
 
 from collections.abc import Sequence
 from datetime import datetime
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
-from noderotation.simulator.cluster.controllers.podfacts import (
-    is_active,
-    is_owned_by,
-    is_ready,
-    phase_of,
-)
+from noderotation.simulator.cluster.controllers.podfacts import is_active, is_ready, phase_of
 from noderotation.simulator.cluster.controllers.replicasets import by_worth
 from noderotation.simulator.cluster.controllers.template import pod_from
 from noderotation.simulator.cluster.objects import Obj, annotations_of, is_terminating, uid_of
@@ -33,7 +27,7 @@ _COUNTED: Final = "sandbox.noderotation.io/counted"
 class Jobs(NamespacedController):
     """Creates and deletes the Pods of Jobs, and counts those that have succeeded."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({JOBS, PODS})
+    watches = frozenset({JOBS, PODS})
 
     @override
     def reconcile_namespace(self, namespace: str, now: datetime) -> None:
@@ -41,10 +35,7 @@ class Jobs(NamespacedController):
             if "selector" not in job["spec"]:
                 self.modify(JOBS, job, _generate_selector)
             elif not is_terminating(job) and not is_true(job, "Complete"):
-                pods = [
-                    pod for pod in self.store.all(PODS, namespace) if is_owned_by(pod, uid_of(job))
-                ]
-                self._sync(job, pods, now)
+                self._sync(job, self.owned(PODS, job), now)
 
     def _sync(self, job: Obj, pods: Sequence[Obj], now: datetime) -> None:
         active = [pod for pod in pods if is_active(pod)]

@@ -8,9 +8,8 @@ rotation-with-pdb-blocked-drain. Annotations of the simulator's own slow a Pod d
 
 from datetime import datetime, timedelta
 from random import Random
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.controllers.images import (
@@ -76,7 +75,7 @@ _LONGEST_BACK_OFF: Final = timedelta(minutes=5)
 class Kubelets(LevelTriggeredController):
     """Moves bound Pods on; remembers when each is due, and begins anew if that is lost."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({PODS, NODES})
+    watches = frozenset({PODS, NODES})
 
     def __init__(self, store: ObjectStore, clock: VirtualClock, pace: Pace, rng: Random) -> None:
         super().__init__(store, clock)

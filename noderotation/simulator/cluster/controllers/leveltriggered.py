@@ -13,6 +13,7 @@ from typing import ClassVar, Final, NamedTuple
 from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.conditions import pod_condition, set_condition
+from noderotation.simulator.cluster.controllers.podfacts import is_owned_by
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.objects import Obj, generation_of, name_of, namespace_of, uid_of
 from noderotation.simulator.cluster.store.kinds import PODS
@@ -72,6 +73,20 @@ class LevelTriggeredController(ABC):
         if self._due is None or moment < self._due:
             self._due = moment
 
+    def is_due(self, moment: datetime) -> bool:
+        """Return whether the moment has come, and otherwise look again when it comes."""
+        if moment <= self.clock.now():
+            return True
+        self.wake_at(moment)
+        return False
+
+    def owned(self, resource: Resource, owner: Obj) -> list[Obj]:
+        """Return the objects of a kind whose controller is ``owner``."""
+        uid = uid_of(owner)
+        return [
+            one for one in self.store.all(resource, namespace_of(owner)) if is_owned_by(one, uid)
+        ]
+
     def attempt(self, key: str, write: Callable[[], object]) -> ApiError | None:
         """Write, and return why it was refused; one that was is tried again only ever later.
 
@@ -79,8 +94,7 @@ class LevelTriggeredController(ABC):
         """
         now = self.clock.now()
         refusal = self._refused.get(key)
-        if refusal is not None and refusal.again > now:
-            self.wake_at(refusal.again)
+        if refusal is not None and not self.is_due(refusal.again):
             return refusal.error
         wait = _FIRST_RETRY if refusal is None else min(2 * refusal.wait, _LAST_RETRY)
         try:

@@ -9,9 +9,8 @@ Seen in Kubernetes v1.36.3 ``pkg/controller/nodelifecycle/node_lifecycle_control
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.conditions import (
     condition_of,
@@ -41,7 +40,7 @@ _OURS: Final = frozenset(
 class NodeLifecycle(LevelTriggeredController):
     """Taints Nodes, and removes the Pods of those that are gone."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODES, PODS})
+    watches = frozenset({NODES, PODS})
 
     def __init__(self, store: ObjectStore, clock: VirtualClock) -> None:
         super().__init__(store, clock)
@@ -80,9 +79,7 @@ class NodeLifecycle(LevelTriggeredController):
         missed = {node_name_of(pod) for pod in orphans}
         self._missed = {name: self._missed.get(name, now) for name in sorted(missed)}
         for name, since in self._missed.items():
-            if now < since + QUARANTINE:
-                self.wake_at(since + QUARANTINE)
-            else:
+            if self.is_due(since + QUARANTINE):
                 self._remove([pod for pod in orphans if node_name_of(pod) == name], now)
 
     def _remove(self, pods: Sequence[Obj], now: datetime) -> None:

@@ -6,9 +6,8 @@ Owns the status. Leaves the refusal of a Pod, for which the API server counts it
 """
 
 from datetime import datetime
-from typing import ClassVar, override
+from typing import override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.objects import Obj, namespace_of
 from noderotation.simulator.cluster.scheduling.resources import format_quantity
@@ -19,7 +18,7 @@ from noderotation.simulator.cluster.store.quota import used_of
 class Quotas(LevelTriggeredController):
     """Counts for each quota."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({RESOURCEQUOTAS, PODS})
+    watches = frozenset({RESOURCEQUOTAS, PODS})
 
     @override
     def reconcile(self, now: datetime) -> None:

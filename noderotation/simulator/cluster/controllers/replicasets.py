@@ -9,9 +9,8 @@ longer selects, and adopts a Pod without a controller that it selects. Seen in K
 from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of
 from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
 from noderotation.simulator.cluster.controllers.podfacts import (
@@ -46,7 +45,7 @@ _FAILURE: Final = "ReplicaFailure"
 class ReplicaSets(NamespacedController):
     """Creates and deletes Pods, and counts them."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({REPLICASETS, PODS})
+    watches = frozenset({REPLICASETS, PODS})
 
     @override
     def reconcile_namespace(self, namespace: str, now: datetime) -> None:
@@ -88,14 +87,11 @@ class ReplicaSets(NamespacedController):
         active = [pod for pod in pods if is_active(pod)]
         error = None if is_terminating(replica_set) else self._manage(replica_set, active)
         min_ready = timedelta(seconds=replica_set["spec"].get("minReadySeconds") or 0)
-        moments = [available_at(pod, min_ready) for pod in active]
-        for moment in moments:
-            if moment is not None and moment > now:
-                self.wake_at(moment)
+        moments = filter(None, (available_at(pod, min_ready) for pod in active))
         counts = {
             "fullyLabeledReplicas": _fully_labelled(replica_set, active),
             "readyReplicas": sum(1 for pod in active if is_ready(pod)),
-            "availableReplicas": sum(1 for at in moments if at is not None and at <= now),
+            "availableReplicas": sum(map(self.is_due, moments)),
         }
         leaving = sum(1 for pod in pods if is_terminating(pod) and not is_finished(pod))
         conditions = _failures(replica_set, error, now)

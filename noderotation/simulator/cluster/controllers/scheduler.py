@@ -13,9 +13,8 @@ again at each change; the real backoff of 1 to 10 s is not modelled.
 from collections.abc import Sequence
 from datetime import datetime
 from random import Random
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.clock import VirtualClock
 from noderotation.simulator.cluster.controllers.conditions import (
     condition_of,
@@ -61,7 +60,7 @@ _TOPOLOGY: Final = ("topology.kubernetes.io/zone", "topology.kubernetes.io/regio
 class Scheduler(LevelTriggeredController):
     """Binds Pods, the most important and then the oldest first."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({PODS, NODES, *STORAGE})
+    watches = frozenset({PODS, NODES, *STORAGE})
 
     def __init__(self, store: ObjectStore, clock: VirtualClock, rng: Random) -> None:
         super().__init__(store, clock)

@@ -8,12 +8,11 @@ processCondemned, updateStatefulSetAfterInvariantEstablished) and ``stateful_set
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.intorstring import scaled
 from noderotation.simulator.cluster.controllers.namespaced import NamespacedController
-from noderotation.simulator.cluster.controllers.podfacts import is_owned_by, is_ready, phase_of
+from noderotation.simulator.cluster.controllers.podfacts import is_ready, phase_of
 from noderotation.simulator.cluster.controllers.template import hash_of, pod_from
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -21,7 +20,6 @@ from noderotation.simulator.cluster.objects import (
     is_terminating,
     labels_of,
     name_of,
-    namespace_of,
     uid_of,
 )
 from noderotation.simulator.cluster.scheduling.snapshot import is_finished
@@ -64,25 +62,18 @@ class _Set:
 class StatefulSets(NamespacedController):
     """Creates, replaces and deletes the Pods of each set."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({STATEFULSETS, PODS})
+    watches = frozenset({STATEFULSETS, PODS})
 
     @override
     def reconcile_namespace(self, namespace: str, now: datetime) -> None:
         for obj in self.store.all(STATEFULSETS, namespace):
             revision = f"{name_of(obj)}-{hash_of(obj['spec']['template'])}"
-            present = _Set(obj, self._pods(obj), revision)
+            pods = {int(name_of(pod).rpartition("-")[2]): pod for pod in self.owned(PODS, obj)}
+            present = _Set(obj, pods, revision)
             if not is_terminating(obj) and not self._fill(present) and not self._shrink(present):
                 self._update(present)
             # As it was before: what was done shows next time, as on the real control plane.
             self._report(present)
-
-    def _pods(self, obj: Obj) -> dict[int, Obj]:
-        found: dict[int, Obj] = {}
-        for pod in self.store.all(PODS, namespace_of(obj)):
-            if is_owned_by(pod, uid_of(obj)):
-                _, _, index = name_of(pod).rpartition("-")
-                found[int(index)] = pod
-        return found
 
     def _fill(self, there: _Set) -> bool:
         """Create what is missing; True when the rest has to wait for it."""

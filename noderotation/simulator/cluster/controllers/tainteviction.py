@@ -7,9 +7,8 @@ nothing has to be remembered; the real one counts from when it saw it.
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import ClassVar, override
+from typing import override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of
 from noderotation.simulator.cluster.scheduling.snapshot import node_name_of
@@ -20,7 +19,7 @@ from noderotation.simulator.cluster.store.kinds import NODES, PODS
 class TaintEviction(LevelTriggeredController):
     """Deletes Pods whose Node doesn't want them any more."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODES, PODS})
+    watches = frozenset({NODES, PODS})
 
     @override
     def reconcile(self, now: datetime) -> None:
@@ -32,11 +31,9 @@ class TaintEviction(LevelTriggeredController):
             if not taints or is_terminating(pod):
                 continue
             due = _due(pod, taints, now)
-            if due is not None and due <= now:
+            if due is not None and self.is_due(due):
                 message = "Taint manager: deleting due to NoExecute taint"
                 self.disrupt(pod, "DeletionByTaintManager", message)
-            elif due is not None:
-                self.wake_at(due)
 
 
 def _no_execute(node: Obj) -> list[Obj]:

@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from typing import Protocol
 
+from noderotation.simulator.cluster.controllers.conditions import pod_condition, set_condition
 from noderotation.simulator.cluster.httpapi.bodies import success
 from noderotation.simulator.cluster.httpapi.httpserver import Answer
 from noderotation.simulator.cluster.objects import Obj, name_of
 from noderotation.simulator.cluster.store.apierrors import bad_request, conflict
-from noderotation.simulator.cluster.store.identity import stamp
 from noderotation.simulator.cluster.store.kinds import PODS
 from noderotation.simulator.cluster.store.store import ObjectStore
 
@@ -61,21 +61,10 @@ def bindings(store: ObjectStore) -> Subresource:
         if asked.verb != "create" or pod["spec"].get("nodeName"):
             why = f"pod {asked.name} is already assigned to node"
             raise conflict(PODS, asked.name, why)
-        scheduled: Obj = {
-            "type": "PodScheduled",
-            "status": "True",
-            "lastProbeTime": None,
-            "lastTransitionTime": stamp(store.now()),
-        }
 
         def bind(obj: Obj) -> None:
             obj["spec"]["nodeName"] = (asked.body.get("target") or {}).get("name")
-            others = [
-                one
-                for one in obj["status"].get("conditions") or ()
-                if one["type"] != "PodScheduled"
-            ]
-            obj["status"]["conditions"] = [*others, scheduled]
+            set_condition(obj, store.now(), pod_condition("PodScheduled", "True"))
 
         if not asked.dry_run:
             store.modify(PODS, asked.namespace, asked.name, bind, "binding")
@@ -84,11 +73,7 @@ def bindings(store: ObjectStore) -> Subresource:
     return call
 
 
-def _everybody(_: SubresourceCall) -> Sequence[str]:
-    return ()
-
-
-def evictions(evict: Evict, admit: Admit = _everybody) -> Subresource:
+def evictions(evict: Evict, admit: Admit = lambda _: ()) -> Subresource:
     """Return what answers for ``("pods", "eviction")``; ``admit`` is asked before anything happens."""
 
     def call(asked: SubresourceCall) -> Answer:

@@ -16,7 +16,7 @@ from noderotation.simulator.cluster.httpapi.bodies import failure
 from noderotation.simulator.cluster.httpapi.httpserver import Request
 from noderotation.simulator.cluster.httpapi.reading import matcher_of
 from noderotation.simulator.cluster.httpapi.targets import Target, is_set
-from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
+from noderotation.simulator.cluster.objects import Key, Obj, key_of, namespace_of
 from noderotation.simulator.cluster.store.apierrors import bad_request, too_old
 from noderotation.simulator.cluster.store.eventconversion import from_stored, stored_kind
 from noderotation.simulator.cluster.store.queryselectors import Matcher
@@ -26,7 +26,6 @@ _DEFAULT_SECONDS: Final = 1800.0
 _LOOK_AGAIN_SECONDS: Final = 0.5
 
 type Event = tuple[str, Obj]
-type Key = tuple[str, str]
 
 
 @dataclass(slots=True)
@@ -56,7 +55,7 @@ class _Watch:
         for obj in items:
             shown = from_stored(self.target.resource, obj)
             if self.matcher.matches(shown):
-                self.there[_key(obj)] = shown
+                self.there[key_of(obj)] = shown
                 yield "ADDED", shown
 
     def news(self) -> Iterator[Event]:
@@ -89,9 +88,9 @@ class _Watch:
         shown = from_stored(target.resource, event.obj)
         if self.matcher.takes_all:
             return event.type, shown
-        before = self.there.pop(_key(event.obj), None)
+        before = self.there.pop(key_of(event.obj), None)
         if event.type != "DELETED" and self.matcher.matches(shown):
-            self.there[_key(event.obj)] = shown
+            self.there[key_of(event.obj)] = shown
             return ("ADDED" if before is None else "MODIFIED"), shown
         if before is None:
             return None
@@ -135,7 +134,3 @@ def watch(
             store.wait_for_change(opened.told, min(_LOOK_AGAIN_SECONDS, left))
 
     return (to_json({"type": event, "object": obj}) + b"\n" for event, obj in events())
-
-
-def _key(obj: Obj) -> Key:
-    return namespace_of(obj), name_of(obj)

@@ -16,9 +16,10 @@ from noderotation.simulator.cluster.controller import Pace
 from noderotation.simulator.cluster.controllers.leveltriggered import varied
 from noderotation.simulator.cluster.karpenter.conditions import OF_CLAIMS, Conditions
 from noderotation.simulator.cluster.karpenter.instancetypes import Catalogue
+from noderotation.simulator.cluster.karpenter.nodepool.template import is_managed, template_of
 from noderotation.simulator.cluster.karpenter.view import View
 from noderotation.simulator.cluster.objects import Obj, name_of
-from noderotation.simulator.cluster.store.kinds import NODECLAIMS
+from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS
 from noderotation.simulator.cluster.store.store import ObjectStore
 
 NOMINATION: Final = timedelta(seconds=20)
@@ -35,26 +36,23 @@ class Memory:
     """Provider IDs of machines with the time until which a Pod is expected there."""
 
 
+@dataclass
 class Context:
-    """What each of Karpenter's controllers works with."""
+    """What each of Karpenter's controllers works with. All chance comes from ``rng``."""
 
-    def __init__(
-        self,
-        store: ObjectStore,
-        clock: VirtualClock,
-        pace: Pace,
-        rng: Random,
-        catalogue: Catalogue,
-    ) -> None:
-        """All chance comes from ``rng``."""
-        self.store = store
-        self.clock = clock
-        self.pace = pace
-        self.rng = rng
-        self.catalogue = catalogue
-        self.memory = Memory()
-        self._view: View | None = None
-        self._view_of: tuple[int, frozenset[str]] = (-1, frozenset())
+    store: ObjectStore
+    clock: VirtualClock
+    pace: Pace
+    rng: Random
+    catalogue: Catalogue
+    memory: Memory = field(default_factory=Memory)
+    _view: View | None = None
+    _view_of: tuple[int, frozenset[str]] | None = None
+
+    def pools(self) -> list[Obj]:
+        """Return the provider's NodePools."""
+        pools = self.store.all(NODEPOOLS)
+        return [pool for pool in pools if is_managed(template_of(pool).get("nodeClassRef"))]
 
     def view(self) -> View:
         """Return the machines as they are now."""

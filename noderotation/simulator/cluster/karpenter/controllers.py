@@ -53,7 +53,7 @@ class Karpenter:
         evictions = Evictions(context, self._evict)
         commands = Commands(context, plans)
         return [
-            PoolStatus(context, plans),
+            PoolStatus(context),
             Expiration(context),
             LostInstances(context),
             ClaimTermination(context, provider),
@@ -67,5 +67,5 @@ class Karpenter:
             Provisioning(context, plans),
             commands,
             Disruption(context, plans, commands),
-            PoolCounts(context, plans),
+            PoolCounts(context),
         ]

@@ -14,9 +14,8 @@ is set, a new NodeClaim gets it as ``status.imageID``, and a NodeClaim with anot
 
 from collections.abc import Iterable
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.context import Context
@@ -76,7 +75,7 @@ _CONDITIONS: Final = (
 class Provider(Reconciler):
     """Instances of launched NodeClaims."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODECLAIMS, NODES, KWOKNODECLASSES})
+    watches = frozenset({NODECLAIMS, NODES, KWOKNODECLASSES})
 
     def __init__(self, context: Context) -> None:
         """Begin with no instance on its way."""

@@ -187,6 +187,10 @@ class View:
         """The machines that are leaving."""
         return [machine for machine in self.machines if machine.is_leaving]
 
+    def claims_of(self, pool: str) -> list[Obj]:
+        """Return the NodeClaims of a NodePool."""
+        return [claim for claim in self.claims if labels_of(claim).get(names.POOL) == pool]
+
     def machine_of(self, claim: Obj) -> Machine | None:
         """Return the machine of a NodeClaim."""
         return self._by_id.get(provider_id_of_claim(claim))

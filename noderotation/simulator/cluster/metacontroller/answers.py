@@ -22,6 +22,13 @@ _RULE_FIELDS: Final = frozenset(
 )
 _SELECTOR_FIELDS: Final = frozenset({"matchLabels", "matchExpressions"})
 _EXPRESSION_FIELDS: Final = frozenset({"key", "operator", "values"})
+_EXPECTED: Final[dict[type, str]] = {
+    dict: "an object",
+    list: "a list",
+    str: "a string",
+    float: "a number",
+    bool: "true or false",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,15 +64,15 @@ def decode_sync(body: bytes) -> SyncAnswer:
     answer = _document("sync", body, _SYNC_FIELDS)
     attachments = _listed(answer, "attachments")
     for attachment in attachments:
-        if not isinstance(attachment, dict) or not _text(attachment, "kind"):
+        if not isinstance(attachment, dict) or not _field(attachment, "kind", str):
             raise HookCallError(f"can't unmarshal: Object 'Kind' is missing in {attachment!r:.200}")
-    _flag(answer, "finalized")
+    _field(answer, "finalized", bool)
     return SyncAnswer(
         labels=_changes(answer, "labels"),
         annotations=_changes(answer, "annotations"),
-        status=_mapping(answer, "status"),
+        status=_field(answer, "status", dict),
         attachments=tuple(attachments),
-        resync_after=_number(answer, "resyncAfterSeconds"),
+        resync_after=_field(answer, "resyncAfterSeconds", float) or 0.0,
     )
 
 
@@ -78,13 +85,13 @@ def decode_composite(body: bytes) -> SyncAnswer:
     answer = _document("sync", body, _COMPOSITE_FIELDS)
     if _listed(answer, "children"):
         raise HookCallError("children of a CompositeController are not built")
-    _flag(answer, "finalized")
+    _field(answer, "finalized", bool)
     return SyncAnswer(
         labels={},
         annotations={},
-        status=_mapping(answer, "status") or {},
+        status=_field(answer, "status", dict) or {},
         attachments=(),
-        resync_after=_number(answer, "resyncAfterSeconds"),
+        resync_after=_field(answer, "resyncAfterSeconds", float) or 0.0,
     )
 
 
@@ -103,7 +110,7 @@ def decode_customize(body: bytes) -> tuple[RelatedRule, ...]:
 
 
 def _rule(rule: Obj) -> RelatedRule:
-    spec = _mapping(rule, "labelSelector")
+    spec = _field(rule, "labelSelector", dict)
     names = _listed(rule, "names")
     if not all(isinstance(name, str) for name in names):
         raise HookCallError("can't unmarshal: names of a related rule must be strings")
@@ -119,10 +126,10 @@ def _rule(rule: Obj) -> RelatedRule:
     except (ValueError, TypeError) as error:
         raise HookCallError(f"labelSelector of a related rule: {error}") from error
     return RelatedRule(
-        api_version=_text(rule, "apiVersion"),
-        resource=_text(rule, "resource"),
+        api_version=_field(rule, "apiVersion", str) or "",
+        resource=_field(rule, "resource", str) or "",
         labels=labels,
-        namespace=_text(rule, "namespace"),
+        namespace=_field(rule, "namespace", str) or "",
         names=tuple(names),
     )
 
@@ -186,47 +193,22 @@ def _wrong(name: str, expected: str) -> HookCallError:
     return HookCallError(f"can't unmarshal: field {name} must be {expected}")
 
 
-def _mapping(answer: Obj, name: str) -> Obj | None:
+def _field[T](answer: Obj, name: str, kind: type[T]) -> T | None:
+    """Return a field of this type, or None if it is absent or null."""
     value = answer.get(name)
-    if value is not None and not isinstance(value, dict):
-        raise _wrong(name, "an object")
-    return value
-
-
-def _changes(answer: Obj, name: str) -> dict[str, str | None]:
-    value = _mapping(answer, name) or {}
-    if not all(item is None or isinstance(item, str) for item in value.values()):
-        raise _wrong(name, "an object of strings")
-    return value
+    if kind is float and type(value) is int:
+        value = float(value)
+    if value is None or isinstance(value, kind):
+        return value
+    raise _wrong(name, _EXPECTED[kind])
 
 
 def _listed(answer: Obj, name: str) -> list[Any]:
-    value = answer.get(name)
-    if value is None:
-        return []
-    if not isinstance(value, list):
-        raise _wrong(name, "a list")
+    return _field(answer, name, list) or []
+
+
+def _changes(answer: Obj, name: str) -> dict[str, str | None]:
+    value = _field(answer, name, dict) or {}
+    if not all(item is None or isinstance(item, str) for item in value.values()):
+        raise _wrong(name, "an object of strings")
     return value
-
-
-def _text(answer: Obj, name: str) -> str:
-    value = answer.get(name)
-    if value is None:
-        return ""
-    if not isinstance(value, str):
-        raise _wrong(name, "a string")
-    return value
-
-
-def _number(answer: Obj, name: str) -> float:
-    value = answer.get(name)
-    if value is None:
-        return 0.0
-    if isinstance(value, bool) or not isinstance(value, int | float):
-        raise _wrong(name, "a number")
-    return float(value)
-
-
-def _flag(answer: Obj, name: str) -> None:
-    if not isinstance(answer.get(name), bool | None):
-        raise _wrong(name, "true or false")

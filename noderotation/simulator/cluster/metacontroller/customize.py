@@ -32,28 +32,6 @@ LIFETIME: Final = 1200.0
 """Seconds that a customize answer is kept."""
 
 
-class AnswerCache:
-    """Customize answers by parent UID and generation; safe to use from several threads."""
-
-    def __init__(self, clock: Callable[[], float]) -> None:
-        self._clock = clock
-        self._lock = threading.Lock()
-        self._answers: dict[tuple[str, int], tuple[float, tuple[RelatedRule, ...]]] = {}
-
-    def get(self, parent: Obj) -> tuple[RelatedRule, ...] | None:
-        """Return the answer kept for this generation of the parent, unless it is too old."""
-        with self._lock:
-            kept = self._answers.get((uid_of(parent), generation_of(parent)))
-        return None if kept is None or self._clock() >= kept[0] else kept[1]
-
-    def put(self, parent: Obj, rules: tuple[RelatedRule, ...]) -> None:
-        """Keep an answer, and drop those that are too old."""
-        now = self._clock()
-        with self._lock:
-            self._answers = {key: kept for key, kept in self._answers.items() if now < kept[0]}
-            self._answers[uid_of(parent), generation_of(parent)] = (now + LIFETIME, rules)
-
-
 def matches(rule: RelatedRule, resource: Resource, obj: Obj) -> bool:
     """Tell whether a rule selects an object; ``resource`` is the rule's own.
 
@@ -81,23 +59,30 @@ class RelatedObjects:
         hook: Hook[tuple[RelatedRule, ...]],
         discovery: Discovery,
         open_informer: Callable[[Resource, Handler], Informer],
-        cache: AnswerCache,
+        clock: Callable[[], float],
     ) -> None:
         """Ask ``hook`` with ``document`` as its controller; open informers as rules need them."""
         self._document = document
         self._hook = hook
         self._discovery = discovery
         self._open_informer = open_informer
-        self._cache = cache
+        self._clock = clock
+        self._answers: dict[tuple[str, int], tuple[float, tuple[RelatedRule, ...]]] = {}
+        """The customize answers with the times at which they expire, by parent UID and generation."""
         self._lock = threading.Lock()
         self._informers: dict[tuple[str, str], Informer] = {}
 
     def rules_for(self, parent: Obj) -> tuple[RelatedRule, ...]:
         """Return the parent's rules, from the cache or from the hook."""
-        rules = self._cache.get(parent)
-        if rules is None:
-            rules = self._hook.call({"controller": self._document, "parent": parent})
-            self._cache.put(parent, rules)
+        key = (uid_of(parent), generation_of(parent))
+        kept = self._answers.get(key)
+        if kept is not None and self._clock() < kept[0]:
+            return kept[1]
+        rules = self._hook.call({"controller": self._document, "parent": parent})
+        now = self._clock()
+        with self._lock:
+            lasting = {other: kept for other, kept in self._answers.items() if now < kept[0]}
+            self._answers = lasting | {key: (now + LIFETIME, rules)}
         return rules
 
     def select(self, parent: Obj, on_change: Handler) -> Grouped:

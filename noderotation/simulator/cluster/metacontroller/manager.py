@@ -97,10 +97,7 @@ class RunningController:
             while not informer.synced.wait(0.1):
                 if self._threads.stopping.is_set():
                     return
-        while True:
-            key = self._engine.queue.get()
-            if key is None:
-                return
+        while (key := self._engine.queue.get()) is not None:
             self._engine.work_on(key)
 
     def _resync(self) -> None:
@@ -156,10 +153,7 @@ class ControllerManager:
             self._queue.add((obj["kind"], name_of(obj)))
 
     def _work(self) -> None:
-        while True:
-            key = self._queue.get()
-            if key is None:
-                return
+        while (key := self._queue.get()) is not None:
             try:
                 self._reconcile(key)
             except ClusterError as error:

@@ -24,11 +24,7 @@ from noderotation.simulator.cluster.metacontroller.clientgo.events import EventR
 from noderotation.simulator.cluster.metacontroller.clientgo.informer import Handler, Informer
 from noderotation.simulator.cluster.metacontroller.clientgo.workqueue import WorkQueue
 from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
-from noderotation.simulator.cluster.metacontroller.customize import (
-    AnswerCache,
-    Grouped,
-    RelatedObjects,
-)
+from noderotation.simulator.cluster.metacontroller.customize import Grouped, RelatedObjects
 from noderotation.simulator.cluster.metacontroller.parents import ParentKey, Parents
 from noderotation.simulator.cluster.metacontroller.webhook import Hook
 from noderotation.simulator.cluster.objects import Obj, is_same_version
@@ -70,7 +66,7 @@ class SyncLoop(ABC):
                 hooks.customize,
                 context.discovery,
                 context.open_informer,
-                AnswerCache(context.clock),
+                context.clock,
             )
         find, watch = context.discovery.by_plural, context.open_informer
         parents = [(rule, find(rule.api_version, rule.resource)) for rule in spec.parents]

@@ -40,20 +40,19 @@ def selector_terms(selector: Obj) -> list[Term]:
 
 def preferred_terms(pod: Obj) -> list[tuple[int, Term]]:
     """Return what a Pod would rather have, with weights; a term without conditions counts nothing."""
-    affinity: Obj = ((pod.get("spec") or {}).get("affinity") or {}).get("nodeAffinity") or {}
-    preferred: list[Obj] = affinity.get("preferredDuringSchedulingIgnoredDuringExecution") or []
-    weighed = ((int(one["weight"]), _term(one["preference"])) for one in preferred)
-    return [(weight, term) for weight, term in weighed if term]
+    return [(weight, term) for weight, term in _preferences(pod) if term]
 
 
 def heaviest_preference(pod: Obj) -> Term:
     """Return the conditions of the Pod's first preference with the highest weight, which may be empty."""
+    _, term = max(_preferences(pod), key=lambda weighed: weighed[0], default=(0, ()))
+    return term
+
+
+def _preferences(pod: Obj) -> list[tuple[int, Term]]:
     affinity: Obj = ((pod.get("spec") or {}).get("affinity") or {}).get("nodeAffinity") or {}
     preferred: list[Obj] = affinity.get("preferredDuringSchedulingIgnoredDuringExecution") or []
-    if not preferred:
-        return ()
-    heaviest = max(preferred, key=lambda one: int(one["weight"]))
-    return _term(heaviest["preference"])
+    return [(int(one["weight"]), _term(one["preference"])) for one in preferred]
 
 
 def matches_node(terms: Iterable[Term], labels: Mapping[str, str], name: str) -> bool:

@@ -5,7 +5,9 @@ come from the Pod itself. Seen in Kubernetes v1.36.3: apimachinery ``LabelSelect
 ``pkg/registry/core/pod/strategy.go`` (applyMatchLabelKeysAndMismatchLabelKeys).
 """
 
-from noderotation.simulator.cluster.objects import Obj, labels_of
+from collections.abc import Callable
+
+from noderotation.simulator.cluster.objects import Obj, labels_of, namespace_of
 from noderotation.simulator.cluster.selectors import Requirement, Selector, selector_from
 
 
@@ -26,3 +28,11 @@ def pod_selector(constraint: Obj, pod: Obj) -> Selector | None:
         if key in labels
     ]
     return Selector((*selector_from(spec).requirements, *own))
+
+
+def selected_by(constraint: Obj, pod: Obj) -> Callable[[Obj], bool]:
+    """Return a test for the Pods that a Pod's spread constraint counts, which are of the same namespace."""
+    selector, namespace = pod_selector(constraint, pod), namespace_of(pod)
+    if selector is None:
+        return lambda _: False
+    return lambda other: namespace_of(other) == namespace and selector.matches(labels_of(other))

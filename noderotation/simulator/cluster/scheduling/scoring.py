@@ -15,16 +15,10 @@ from functools import partial
 from typing import Final
 
 from noderotation.simulator.cluster.controllers.podfacts import is_owned_by
-from noderotation.simulator.cluster.objects import (
-    Obj,
-    controller_ref,
-    is_terminating,
-    labels_of,
-    namespace_of,
-)
+from noderotation.simulator.cluster.objects import Obj, controller_ref, is_terminating
 from noderotation.simulator.cluster.scheduling.nodeaffinity import matches_node, preferred_terms
 from noderotation.simulator.cluster.scheduling.podaffinity import preferred_anti_affinity
-from noderotation.simulator.cluster.scheduling.podselector import pod_selector
+from noderotation.simulator.cluster.scheduling.podselector import selected_by
 from noderotation.simulator.cluster.scheduling.resources import requests_of
 from noderotation.simulator.cluster.scheduling.snapshot import Place, Snapshot
 from noderotation.simulator.cluster.scheduling.taints import tolerates
@@ -122,25 +116,12 @@ def _spreads(pod: Obj) -> list[tuple[str, int, Callable[[Obj], bool]]]:
         if one.get("whenUnsatisfiable") == "ScheduleAnyway"
     ]
     if asked:
-        return [(one["topologyKey"], int(one["maxSkew"]), _selected(one, pod)) for one in asked]
+        return [(one["topologyKey"], int(one["maxSkew"]), selected_by(one, pod)) for one in asked]
     owner = controller_ref(pod)
     if owner is None:
         return []
     is_sibling = partial(is_owned_by, uid=owner["uid"])
     return [(key, skew, is_sibling) for key, skew in _BY_DEFAULT]
-
-
-def _selected(constraint: Obj, pod: Obj) -> Callable[[Obj], bool]:
-    selector, namespace = pod_selector(constraint, pod), namespace_of(pod)
-
-    def is_selected(other: Obj) -> bool:
-        return (
-            selector is not None
-            and namespace_of(other) == namespace
-            and selector.matches(labels_of(other))
-        )
-
-    return is_selected
 
 
 def _counts(key: str, alike: Callable[[Obj], bool], snapshot: Snapshot) -> Counter[str]:

@@ -11,10 +11,8 @@ from datetime import datetime
 from typing import NamedTuple
 
 from noderotation.simulator.cluster.apiclient import Resource
-from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of
+from noderotation.simulator.cluster.objects import Key, Obj, key_of
 from noderotation.simulator.cluster.store.apierrors import not_served
-
-type Key = tuple[str, str]
 
 
 class StoreEvent(NamedTuple):
@@ -48,14 +46,14 @@ class Collection:
 
     def put(self, obj: Obj) -> None:
         """Store an object, new or not."""
-        key = (namespace_of(obj), name_of(obj))
+        key = key_of(obj)
         if key not in self._objects:
             insort(self._keys, key)
         self._objects[key] = obj
 
     def remove(self, obj: Obj) -> None:
         """Forget an object."""
-        key = (namespace_of(obj), name_of(obj))
+        key = key_of(obj)
         del self._objects[key]
         del self._keys[bisect_left(self._keys, key)]
 

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from noderotation.simulator.cluster.controllers.conditions import is_true
+from noderotation.simulator.cluster.controllers.intorstring import scaled
 from noderotation.simulator.cluster.cron import cron_from
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.nodepool.template import disruption_of
@@ -19,7 +20,6 @@ from noderotation.simulator.cluster.karpenter.view import Machine
 from noderotation.simulator.cluster.objects import Obj, name_of
 
 UNBOUNDED: Final = 2**31 - 1
-_HUNDRED: Final = 100
 
 
 def allowances(
@@ -93,10 +93,8 @@ def _allowed_by(budget: Obj, nodes: int, now: datetime) -> int:
     if not _is_active(budget, now):
         return UNBOUNDED
     text = str(budget.get("nodes", "10%"))
-    if text.endswith("%"):
-        # Rounded up, so that small pools aren't blocked for ever.
-        return -(-nodes * int(text[:-1]) // _HUNDRED)
-    return int(text)
+    # Rounded up, so that small pools aren't blocked for ever.
+    return scaled(text if text.endswith("%") else int(text), nodes, round_up=True)
 
 
 def _is_active(budget: Obj, now: datetime) -> bool:

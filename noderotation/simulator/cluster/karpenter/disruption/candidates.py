@@ -5,7 +5,8 @@ go, a Pod expected there, a disruption under way. Seen in ``disruption/types.go`
 ``state/statenode.go`` (ValidateNodeDisruptable, ValidatePodsDisruptable).
 """
 
-from collections.abc import Collection
+from collections import Counter
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -88,7 +89,7 @@ def candidates(
     ``busy`` are those of commands under way. A ``forceful`` disruption passes by what blocks
     evictions, where the claim has a terminationGracePeriod that will end it.
     """
-    pools = {name_of(pool): pool for pool in plans.pools()}
+    pools = {name_of(pool): pool for pool in context.pools()}
     limits = plans.limits()
     found = [
         Candidate(
@@ -109,6 +110,17 @@ def candidates(
         )
     ]
     return sorted(found, key=lambda one: (-one.price / one.cost, one.provider_id))
+
+
+def within_budgets(found: Iterable[Candidate], allowed: dict[str, int]) -> list[Candidate]:
+    """Return the first candidates of each NodePool, as many as its disruption budgets allow."""
+    left = Counter(allowed)
+    chosen: list[Candidate] = []
+    for one in found:
+        if left[one.pool_name] > 0:
+            left[one.pool_name] -= 1
+            chosen.append(one)
+    return chosen
 
 
 def _is_free(context: Context, machine: Machine) -> bool:

@@ -8,9 +8,8 @@ Owns the queue, which lives in Karpenter's memory: what is lost with it is undon
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.context import Context
@@ -49,7 +48,7 @@ class _Running:
 class Commands(Reconciler):
     """The commands under way."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODECLAIMS})
+    watches = frozenset({NODECLAIMS})
 
     def __init__(self, context: Context, plans: Plans) -> None:
         """Create replacements through ``plans``."""

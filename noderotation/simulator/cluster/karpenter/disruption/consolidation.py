@@ -12,7 +12,7 @@ from datetime import datetime
 from typing import Final
 
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.disruption.candidates import Candidate
+from noderotation.simulator.cluster.karpenter.disruption.candidates import Candidate, within_budgets
 from noderotation.simulator.cluster.karpenter.disruption.commands import Command
 from noderotation.simulator.cluster.karpenter.pods import is_provisionable
 from noderotation.simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan
@@ -34,12 +34,7 @@ class Consolidation:
         self, found: Sequence[Candidate], left: dict[str, int], now: datetime
     ) -> Command | None:
         """Return a command for as many machines as can be given up for at most one new one."""
-        chosen: list[Candidate] = []
-        budget = dict(left)
-        for candidate in found:
-            if budget.get(candidate.pool_name, 0) > 0:
-                budget[candidate.pool_name] -= 1
-                chosen.append(candidate)
+        chosen = within_budgets(found, left)
         low, high = 1, min(len(chosen) - 1, MOST_AT_ONCE)
         best: Command | None = None
         while low <= high:

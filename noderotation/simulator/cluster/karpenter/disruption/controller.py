@@ -8,15 +8,18 @@ at once after a command), and that a consolidation is looked at again after 15 s
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.conditions import changed_at
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.disruption.budgets import allowances, next_change
-from noderotation.simulator.cluster.karpenter.disruption.candidates import Candidate, candidates
+from noderotation.simulator.cluster.karpenter.disruption.candidates import (
+    Candidate,
+    candidates,
+    within_budgets,
+)
 from noderotation.simulator.cluster.karpenter.disruption.commands import Command, Commands, release
 from noderotation.simulator.cluster.karpenter.disruption.consolidation import (
     Consolidation,
@@ -27,10 +30,10 @@ from noderotation.simulator.cluster.karpenter.nodepool.template import disruptio
 from noderotation.simulator.cluster.karpenter.pods import protected_until
 from noderotation.simulator.cluster.karpenter.provisioning.claimplan import static_plan
 from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
-from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, next_tick
+from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.times import NEVER
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
-from noderotation.simulator.cluster.objects import Obj, is_terminating, labels_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating
 from noderotation.simulator.cluster.store.kinds import (
     NODECLAIMS,
     NODEPOOLS,
@@ -47,9 +50,7 @@ A_MOMENT: Final = timedelta(seconds=1)
 class Disruption(Reconciler):
     """Decides on commands."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset(
-        {NODECLAIMS, NODES, PODS, NODEPOOLS, PODDISRUPTIONBUDGETS}
-    )
+    watches = frozenset({NODECLAIMS, NODES, PODS, NODEPOOLS, PODDISRUPTIONBUDGETS})
 
     def __init__(self, context: Context, plans: Plans, commands: Commands) -> None:
         """Run commands through ``commands``."""
@@ -58,8 +59,6 @@ class Disruption(Reconciler):
         self._commands = commands
         self._consolidation = Consolidation(plans)
         self._loops = Loops(context)
-        self._origin = context.clock.now()
-        self._tick: datetime | None = None
         self._considered: tuple[Command, datetime] | None = None
         self._budgets_change: datetime | None = None
 
@@ -78,18 +77,15 @@ class Disruption(Reconciler):
         if not self._has_work():
             self._tick = None
             return
-        self._tick = self._tick or next_tick(now, PERIOD, self._origin)
-        if now < self._tick:
-            self.wake_at(self._tick)
+        if not self.has_ticked(PERIOD):
             return
-        self._tick = None
         self._release_forgotten()
         if not self.context.view().is_complete:
             self._go_on_at(now + A_MOMENT)
         elif self._decide(now):
             self._go_on_at(now)
         else:
-            changes = (next_change(pool, now) for pool in self._plans.pools())
+            changes = (next_change(pool, now) for pool in self.context.pools())
             self._budgets_change = min(filter(None, changes), default=None)
             self.wake_at_next(now, self._later())
 
@@ -140,19 +136,13 @@ class Disruption(Reconciler):
 
     def _look_again(self, command: Command, due: datetime, now: datetime) -> None:
         """Start a command that was considered a while ago, if it is still right."""
-        if now < due:
-            self.wake_at(due)
+        if not self.is_due(due):
             return
         self._considered = None
         still = {one.provider_id: one for one in self._found(now, forceful=False)}
-        left = self._left(command.reason, now)
-        chosen: list[Candidate] = []
-        for one in command.candidates:
-            fresh = still.get(one.provider_id)
-            if fresh is None or not _is_right(fresh, command.reason) or left[one.pool_name] <= 0:
-                continue
-            left[one.pool_name] -= 1
-            chosen.append(fresh)
+        fresh = (still.get(one.provider_id) for one in command.candidates)
+        right = [one for one in fresh if one is not None and _is_right(one, command.reason)]
+        chosen = within_budgets(right, self._left(command.reason, now))
         is_whole = len(chosen) == len(command.candidates)
         if command.reason == names.EMPTY:
             is_valid = bool(chosen)
@@ -161,15 +151,11 @@ class Disruption(Reconciler):
         started = is_valid and self._commands.start(replace(command, candidates=chosen), now)
         if started:
             self._loops.note(chosen, now)
-        self._go_on_at(now if started else next_tick(now, PERIOD, self._origin))
+        self._go_on_at(now if started else self.next_tick(PERIOD))
 
     def _empty(self, found: Sequence[Candidate], now: datetime) -> Command | None:
-        left = self._left(names.EMPTY, now)
-        chosen: list[Candidate] = []
-        for one in found:
-            if _is_right(one, names.EMPTY) and left[one.pool_name] > 0:
-                left[one.pool_name] -= 1
-                chosen.append(one)
+        empty = [one for one in found if _is_right(one, names.EMPTY)]
+        chosen = within_budgets(empty, self._left(names.EMPTY, now))
         return Command(names.EMPTY, chosen) if chosen else None
 
     def _drifted(self, drifted: Sequence[Candidate], now: datetime) -> Command | None:
@@ -186,11 +172,7 @@ class Disruption(Reconciler):
     def _drifted_static(self, drifted: Sequence[Candidate], now: datetime) -> Command | None:
         left = self._left(names.DRIFTED, now)
         for one in drifted:
-            claims = [
-                claim
-                for claim in self.context.view().claims
-                if labels_of(claim).get(names.POOL) == one.pool_name
-            ]
+            claims = self.context.view().claims_of(one.pool_name)
             staying = [
                 claim
                 for claim in claims
@@ -220,7 +202,7 @@ class Disruption(Reconciler):
         return candidates(self.context, self._plans, self._commands.busy, now, forceful=forceful)
 
     def _left(self, reason: str, now: datetime) -> dict[str, int]:
-        return allowances(self._plans.pools(), self.context.view().machines, reason, now)
+        return allowances(self.context.pools(), self.context.view().machines, reason, now)
 
     def _later(self) -> list[datetime | None]:
         """Return when an answer may change although nothing is written."""

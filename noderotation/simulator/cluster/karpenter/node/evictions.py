@@ -7,9 +7,8 @@ Owns the backoff: 100 ms, doubling to 10 s. Leaves whether it may go to the evic
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
@@ -35,7 +34,7 @@ class _Request:
 class Evictions(Reconciler):
     """The Pods that drains want to be gone."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset()
+    watches = frozenset()
 
     def __init__(self, context: Context, call: EvictionCall) -> None:
         """Begin empty, and evict through ``call``."""

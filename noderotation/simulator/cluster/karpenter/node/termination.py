@@ -9,9 +9,8 @@ instance is gone.
 """
 
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of, is_true
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.karpenter import names
@@ -38,7 +37,7 @@ MIN_DRAIN: Final = timedelta(seconds=5)
 class NodeTermination(Reconciler):
     """Takes each deleted Node to its end."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODES, NODECLAIMS, PODS})
+    watches = frozenset({NODES, NODECLAIMS, PODS})
 
     def __init__(self, context: Context, evictions: Evictions) -> None:
         """Evict through ``evictions``."""
@@ -86,8 +85,7 @@ class NodeTermination(Reconciler):
         if is_true(claim, names.DRAINED):
             return False
         since = changed_at(claim, names.DRAINED) or now
-        self.wake_at_next(now, [since + MIN_DRAIN])
-        return now < since + MIN_DRAIN
+        return not self.is_due(since + MIN_DRAIN)
 
 
 def has_finalizer(obj: Obj) -> bool:

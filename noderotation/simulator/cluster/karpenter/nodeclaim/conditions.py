@@ -5,9 +5,8 @@ Owns these marks; they are what disruption later goes by. Seen in
 """
 
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.conditions import Conditions, changed_at
@@ -50,9 +49,7 @@ PROVIDER_DRIFT: Final = "sandbox.noderotation.io/provider-drift"
 class ClaimConditions(Reconciler):
     """Keeps Drifted, Consolidatable and ConsistentStateFound up to date."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset(
-        {NODECLAIMS, NODEPOOLS, NODES, KWOKNODECLASSES}
-    )
+    watches = frozenset({NODECLAIMS, NODEPOOLS, NODES, KWOKNODECLASSES})
 
     @override
     def reconcile(self, now: datetime) -> None:
@@ -82,7 +79,7 @@ class ClaimConditions(Reconciler):
 class PodEvents(Reconciler):
     """Notes on a NodeClaim when Pods came to its Node or left it, at most every ten seconds."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({PODS})
+    watches = frozenset({PODS})
 
     def __init__(self, context: Context) -> None:
         """Begin as if every Pod that is there had just come."""

@@ -6,14 +6,12 @@ Owns both reasons for which Karpenter deletes a NodeClaim without asking anybody
 """
 
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
-from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodepool.template import is_managed_claim, spec_of
-from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, next_tick
+from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.times import created_at, span_of
 from noderotation.simulator.cluster.objects import Obj, is_terminating
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES
@@ -24,7 +22,7 @@ SEARCH_PERIOD: Final = timedelta(minutes=2)
 class Expiration(Reconciler):
     """Deletes NodeClaims that are too old."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODECLAIMS})
+    watches = frozenset({NODECLAIMS})
 
     @override
     def reconcile(self, now: datetime) -> None:
@@ -32,39 +30,23 @@ class Expiration(Reconciler):
             if is_terminating(claim) or not is_managed_claim(claim):
                 continue
             lifetime = span_of(spec_of(claim).get("expireAfter"))
-            if lifetime is None:
-                continue
-            if now < created_at(claim) + lifetime:
-                self.wake_at(created_at(claim) + lifetime)
-            else:
+            if lifetime is not None and self.is_due(created_at(claim) + lifetime):
                 self.delete(NODECLAIMS, claim)
 
 
 class LostInstances(Reconciler):
     """Deletes registered NodeClaims without a Node; looks every two minutes."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODECLAIMS, NODES})
-
-    def __init__(self, context: Context) -> None:
-        """Count the periods from now."""
-        super().__init__(context)
-        self._origin = context.clock.now()
-        self._noticed: datetime | None = None
+    watches = frozenset({NODECLAIMS, NODES})
 
     @override
     def reconcile(self, now: datetime) -> None:
         lost = [claim for claim in self.context.view().claims if self._is_lost(claim)]
         if not lost:
-            self._noticed = None
-            return
-        if self._noticed is None:
-            self._noticed = next_tick(now, SEARCH_PERIOD, self._origin)
-        if now < self._noticed:
-            self.wake_at(self._noticed)
-            return
-        self._noticed = None
-        for claim in lost:
-            self.delete(NODECLAIMS, claim)
+            self._tick = None
+        elif self.has_ticked(SEARCH_PERIOD):
+            for claim in lost:
+                self.delete(NODECLAIMS, claim)
 
     def _is_lost(self, claim: Obj) -> bool:
         return (

@@ -6,9 +6,8 @@ to :mod:`noderotation.simulator.cluster.karpenter.node.termination`. Seen in
 """
 
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.conditions import Conditions, changed_at
@@ -47,7 +46,7 @@ REGISTRATION_TIMEOUT: Final = timedelta(minutes=15)
 class Lifecycle(Reconciler):
     """Moves each NodeClaim that isn't deleted on by one stage."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODECLAIMS, NODES})
+    watches = frozenset({NODECLAIMS, NODES})
 
     def __init__(self, context: Context, provider: Provider) -> None:
         """Launch through ``provider``."""
@@ -117,11 +116,9 @@ class Lifecycle(Reconciler):
 
     def _give_up_in_time(self, claim: Obj, now: datetime) -> None:
         since = changed_at(claim, names.REGISTERED) or now
-        if now < since + REGISTRATION_TIMEOUT:
-            self.wake_at(since + REGISTRATION_TIMEOUT)
-            return
-        self._registrations.record(claim, succeeded=False)
-        self.delete(NODECLAIMS, claim)
+        if self.is_due(since + REGISTRATION_TIMEOUT):
+            self._registrations.record(claim, succeeded=False)
+            self.delete(NODECLAIMS, claim)
 
     def _initialize(self, claim: Obj) -> None:
         node = self.context.view().node_of(claim)

@@ -4,9 +4,8 @@ Seen in ``pkg/controllers/nodeclaim/lifecycle/controller.go`` (finalize) and the
 """
 
 from datetime import datetime
-from typing import ClassVar, override
+from typing import override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.context import Context
@@ -24,7 +23,7 @@ from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODES
 class ClaimTermination(Reconciler):
     """Takes each deleted NodeClaim to its end."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODECLAIMS, NODES})
+    watches = frozenset({NODECLAIMS, NODES})
 
     def __init__(self, context: Context, provider: Provider) -> None:
         """End instances through ``provider``."""

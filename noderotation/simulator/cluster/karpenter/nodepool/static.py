@@ -7,11 +7,9 @@ A difference: KWOK's provider can't launch a NodeClaim without instance types am
 so on the real one a static pool must name them; here anything that the pool allows is launched.
 """
 
-from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import is_true
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.context import Context
@@ -26,7 +24,7 @@ from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.karpenter.times import created_at, span_of
 from noderotation.simulator.cluster.karpenter.view import provider_id_of_claim
-from noderotation.simulator.cluster.objects import Obj, is_terminating, labels_of, name_of
+from noderotation.simulator.cluster.objects import Obj, is_terminating, name_of
 from noderotation.simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS
 
 FULL_AGAIN: Final = timedelta(seconds=30)
@@ -36,7 +34,7 @@ FULL_AGAIN: Final = timedelta(seconds=30)
 class StaticPools(Reconciler):
     """Keeps each pool of a fixed size at its size."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODEPOOLS, NODECLAIMS})
+    watches = frozenset({NODEPOOLS, NODECLAIMS})
 
     def __init__(self, context: Context, plans: Plans) -> None:
         """Create NodeClaims through ``plans``."""
@@ -45,22 +43,19 @@ class StaticPools(Reconciler):
 
     @override
     def reconcile(self, now: datetime) -> None:
-        for pool in self._plans.pools():
+        for pool in self.context.pools():
             if is_static(pool) and not is_terminating(pool):
                 self._keep(pool, now)
 
     def _keep(self, pool: Obj, now: datetime) -> None:
-        claims = [
-            claim
-            for claim in self.context.view().claims
-            if labels_of(claim).get(names.POOL) == name_of(pool)
-        ]
+        claims = self.context.view().claims_of(name_of(pool))
         leaving = [claim for claim in claims if self._is_leaving(claim)]
         pending = [claim for claim in leaving if self._is_pending_disruption(claim)]
         running = [claim for claim in claims if claim not in leaving]
         wanted = int(spec_of(pool)["replicas"])
         if len(running) > wanted:
-            for claim in self._dispensable(running, now)[: len(running) - wanted]:
+            running.sort(key=lambda claim: self._worth(claim, now))
+            for claim in running[: len(running) - wanted]:
                 self.delete(NODECLAIMS, claim)
         elif len(running) + len(pending) < wanted and is_true(pool, names.READY):
             limit: str | None = (spec_of(pool).get("limits") or {}).get("nodes")
@@ -81,11 +76,8 @@ class StaticPools(Reconciler):
         given_up = provider_id_of_claim(claim) in self.context.memory.given_up
         return given_up and not is_terminating(claim)
 
-    def _dispensable(self, claims: Sequence[Obj], now: datetime) -> list[Obj]:
-        """Return NodeClaims in the order in which they can be spared."""
-        return sorted(claims, key=lambda claim: self._worth(claim, now))
-
     def _worth(self, claim: Obj, now: datetime) -> tuple[bool, bool, bool, float, str]:
+        """Return a key that sorts first the NodeClaims that can best be spared."""
         machine = self.context.view().machine_of(claim)
         pods = () if machine is None else machine.pods
         is_protecting = any(is_protected(pod, now) for pod in pods)

@@ -6,18 +6,15 @@ registrationhealth, counter) and the recorded rotation.
 """
 
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.controllers.conditions import condition_of
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.conditions import OF_POOLS, Conditions
-from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodepool.registrationhealth import HEALTHY
 from noderotation.simulator.cluster.karpenter.nodepool.template import hash_of, template_of
-from noderotation.simulator.cluster.karpenter.provisioning.plans import Plans
 from noderotation.simulator.cluster.karpenter.quantities import resource_list
-from noderotation.simulator.cluster.karpenter.reconciler import Reconciler, next_tick
+from noderotation.simulator.cluster.karpenter.reconciler import Reconciler
 from noderotation.simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -36,16 +33,11 @@ _COUNTED: Final = ("cpu", "memory", "pods", "ephemeral-storage", "nodes")
 class PoolStatus(Reconciler):
     """Fills in defaults, keeps the hash and the conditions."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODEPOOLS, KWOKNODECLASSES})
-
-    def __init__(self, context: Context, plans: Plans) -> None:
-        """Find pools through ``plans``."""
-        super().__init__(context)
-        self._plans = plans
+    watches = frozenset({NODEPOOLS, KWOKNODECLASSES})
 
     @override
     def reconcile(self, now: datetime) -> None:
-        for pool in self._plans.pools():
+        for pool in self.context.pools():
             self.modify(NODEPOOLS, pool, _complete)
             self.modify(NODEPOOLS, pool, lambda obj: self._judge(obj, now), "status")
 
@@ -78,24 +70,17 @@ class PoolStatus(Reconciler):
 class PoolCounts(Reconciler):
     """Counts what each pool's machines amount to."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODEPOOLS, NODECLAIMS, NODES})
-
-    def __init__(self, context: Context, plans: Plans) -> None:
-        """Count the periods from now."""
-        super().__init__(context)
-        self._plans = plans
-        self._origin = context.clock.now()
-        self._tick: datetime | None = None
+    watches = frozenset({NODEPOOLS, NODECLAIMS, NODES})
 
     @override
     def reconcile(self, now: datetime) -> None:
-        stale = [pool for pool in self._plans.pools() if self._is_stale(pool)]
+        stale = [pool for pool in self.context.pools() if self._is_stale(pool)]
         if not stale or not self.context.view().is_complete:
             # Nothing is counted while an instance is being launched.
             self._tick = None
             return
         fresh = [pool for pool in stale if "resources" not in (pool.get("status") or {})]
-        self._tick = self._tick or next_tick(now, COUNT_PERIOD, self._origin)
+        self._tick = self._tick or self.next_tick(COUNT_PERIOD)
         is_time = now >= self._tick
         for pool in stale if is_time else fresh:
             self.modify(NODEPOOLS, pool, self._count, "status")

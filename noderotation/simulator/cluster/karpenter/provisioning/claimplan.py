@@ -29,11 +29,11 @@ from noderotation.simulator.cluster.karpenter.provisioning.offers import (
     requirements_from,
 )
 from noderotation.simulator.cluster.karpenter.quantities import least_common, resource_list
-from noderotation.simulator.cluster.objects import Obj, labels_of, name_of, namespace_of
+from noderotation.simulator.cluster.objects import Obj, name_of
 from noderotation.simulator.cluster.scheduling.nodeaffinity import matches_node, node_terms
 from noderotation.simulator.cluster.scheduling.placement import Fitting, Place, Snapshot
 from noderotation.simulator.cluster.scheduling.podaffinity import affinity_terms
-from noderotation.simulator.cluster.scheduling.podselector import pod_selector
+from noderotation.simulator.cluster.scheduling.podselector import selected_by
 from noderotation.simulator.cluster.scheduling.resources import (
     Amounts,
     requests_of,
@@ -192,12 +192,11 @@ def _settled(offers: Sequence[Offer], key: str, pod: Obj, snapshot: Snapshot) ->
     """Return the offers of one domain: the one with the fewest Pods that are spread with this one."""
     counts: Counter[str] = Counter()
     for constraint in spread_constraints(pod):
-        selector = pod_selector(constraint, pod)
-        if constraint.get("topologyKey") == key and selector is not None:
+        if constraint.get("topologyKey") == key:
+            is_alike = selected_by(constraint, pod)
             for place in snapshot.places.values():
                 counts[place.labels.get(key, "")] += sum(
-                    namespace_of(other) == namespace_of(pod) and selector.matches(labels_of(other))
-                    for other in snapshot.pods_at(place.name)
+                    map(is_alike, snapshot.pods_at(place.name))
                 )
     domains = sorted({offer.labels[key] for offer in offers if key in offer.labels})
     if not domains:

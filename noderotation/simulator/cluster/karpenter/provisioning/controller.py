@@ -6,9 +6,8 @@ no other one asks, or after ten. Each of them asks again every ten seconds. Seen
 """
 
 from datetime import datetime, timedelta
-from typing import ClassVar, Final, override
+from typing import Final, override
 
-from noderotation.simulator.cluster.apiclient import Resource
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.pods import is_provisionable
@@ -68,7 +67,7 @@ class Batch:
 class Provisioning(Reconciler):
     """Makes a plan for each batch and creates the NodeClaims of it."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({PODS, NODES, NODECLAIMS})
+    watches = frozenset({PODS, NODES, NODECLAIMS})
 
     def __init__(self, context: Context, plans: Plans) -> None:
         """Plan with ``plans``."""

@@ -15,13 +15,7 @@ from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.karpenter import names
 from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.nodeclaim.conditions import is_settling
-from noderotation.simulator.cluster.karpenter.nodepool.template import (
-    by_weight,
-    is_managed,
-    is_static,
-    spec_of,
-    template_of,
-)
+from noderotation.simulator.cluster.karpenter.nodepool.template import by_weight, is_static, spec_of
 from noderotation.simulator.cluster.karpenter.pods import BudgetLimits, is_ignored, is_provisionable
 from noderotation.simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan, Template
 from noderotation.simulator.cluster.karpenter.provisioning.simulation import Plan, Simulation
@@ -66,11 +60,6 @@ class Plans:
         self._context = context
         self._templates: dict[tuple[str, int, str], Template] = {}
         self._catalogue = context.catalogue
-
-    def pools(self) -> list[Obj]:
-        """Return the provider's NodePools."""
-        pools = self._context.store.all(NODEPOOLS)
-        return [pool for pool in pools if is_managed(template_of(pool).get("nodeClassRef"))]
 
     def limits(self) -> BudgetLimits:
         """Return the PodDisruptionBudgets as they are now."""
@@ -121,7 +110,7 @@ class Plans:
         """Return the pools that new machines may come from, by weight."""
         usable = [
             pool
-            for pool in self.pools()
+            for pool in self._context.pools()
             if not is_static(pool) and is_true(pool, names.READY) and not is_terminating(pool)
         ]
         return [self.template(pool) for pool in by_weight(usable)]
@@ -171,7 +160,7 @@ class Plans:
 
     def _is_closed(self, moving: Iterable[Obj]) -> Callable[[Machine, Obj], bool]:
         """Return the rule that keeps Pods that needn't move away from machines that are still settling."""
-        pools = {name_of(pool): pool for pool in self.pools()}
+        pools = {name_of(pool): pool for pool in self._context.pools()}
         must_move = {uid_of(pod) for pod in moving}
 
         def is_closed(machine: Machine, pod: Obj) -> bool:

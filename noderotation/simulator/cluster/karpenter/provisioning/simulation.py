@@ -27,6 +27,7 @@ from noderotation.simulator.cluster.scheduling.nodeaffinity import (
 )
 from noderotation.simulator.cluster.scheduling.placement import Fitting, Place, Snapshot
 from noderotation.simulator.cluster.scheduling.resources import (
+    ZERO,
     Amounts,
     amounts_of,
     requests_of,
@@ -36,8 +37,6 @@ from noderotation.simulator.cluster.scheduling.resources import (
 from noderotation.simulator.cluster.scheduling.taints import tolerates
 from noderotation.simulator.cluster.scheduling.topologyspread import spread_constraints
 from noderotation.simulator.cluster.scheduling.volumes import Volumes
-
-_ZERO = Decimal(0)
 
 
 @dataclass
@@ -115,13 +114,13 @@ class Simulation:
     def _add_to_new(self, pod: Obj, plan: Plan, snapshot: Snapshot, fitting: Fitting) -> bool:
         for template in self._templates:
             limit = self._left[template.name]
-            if limit.get("nodes", Decimal(1)) <= _ZERO:
+            if limit.get("nodes", Decimal(1)) <= ZERO:
                 continue
             offers = [
                 offer
                 for offer in template.offers
                 if all(
-                    offer.instance.capacity.get(name, _ZERO) <= amount
+                    offer.instance.capacity.get(name, ZERO) <= amount
                     for name, amount in limit.items()
                 )
             ]
@@ -134,7 +133,7 @@ class Simulation:
                 # It isn't known which type comes, so the greatest is counted.
                 most = greatest(offer.instance.capacity for offer in left)
                 self._left[template.name] = {
-                    name: amount - most.get(name, _ZERO) for name, amount in limit.items()
+                    name: amount - most.get(name, ZERO) for name, amount in limit.items()
                 }
                 return True
         return False
@@ -187,11 +186,11 @@ def _limits(pool: Obj, machines: Iterable[Machine]) -> Amounts:
     limits = amounts_of(spec_of(pool).get("limits"))
     name = metadata_of(pool).get("name")
     used = total_of(machine.capacity for machine in machines if machine.pool == name)
-    return {key: amount - used.get(key, _ZERO) for key, amount in limits.items()}
+    return {key: amount - used.get(key, ZERO) for key, amount in limits.items()}
 
 
 def _size(pod: Obj) -> tuple[Decimal, Decimal, str, str]:
     """Sort the biggest first; equal ones by age, then by UID."""
     requests = requests_of(pod)
     created: str = metadata_of(pod).get("creationTimestamp", "")
-    return (-requests.get("cpu", _ZERO), -requests.get("memory", _ZERO), created, uid_of(pod))
+    return (-requests.get("cpu", ZERO), -requests.get("memory", ZERO), created, uid_of(pod))

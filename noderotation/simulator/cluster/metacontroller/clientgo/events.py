@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Final
 
-from noderotation.simulator.cluster.apiclient import ApiClient, Resource
+from noderotation.simulator.cluster.apiclient import ApiClient
 from noderotation.simulator.cluster.errors import ApiError
 from noderotation.simulator.cluster.objects import (
     Obj,
@@ -20,8 +20,8 @@ from noderotation.simulator.cluster.objects import (
     resource_version_of,
     uid_of,
 )
+from noderotation.simulator.cluster.store.kinds import EVENTS
 
-EVENTS: Final = Resource("v1", "events", "Event", namespaced=True)
 _COMPONENT: Final = "metacontroller"
 _BURST: Final = 25.0
 _REFILL_SECONDS: Final = 300.0

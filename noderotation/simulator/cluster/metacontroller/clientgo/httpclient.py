@@ -14,6 +14,7 @@ import requests
 
 from noderotation.simulator.cluster.apiclient import Listing, Resource, WatchEvent
 from noderotation.simulator.cluster.errors import ApiError
+from noderotation.simulator.cluster.httpapi.targets import prefix_of
 from noderotation.simulator.cluster.metacontroller.clientgo.streams import cut_off
 from noderotation.simulator.cluster.objects import Obj, name_of, namespace_of, uid_of
 
@@ -39,7 +40,7 @@ class HttpApiClient:
 
     def resources(self, api_version: str) -> list[Resource]:
         """Return what a group version serves."""
-        served: list[Obj] = self._call("GET", _prefix(api_version))["resources"]
+        served: list[Obj] = self._call("GET", prefix_of(api_version))["resources"]
         names = {entry["name"] for entry in served}
         return [
             Resource(
@@ -178,13 +179,9 @@ class WatchStream:
             yield from filter(None, lines)
 
 
-def _prefix(api_version: str) -> str:
-    return f"/apis/{api_version}" if "/" in api_version else f"/api/{api_version}"
-
-
 def _path(resource: Resource, namespace: str = "", name: str = "", subresource: str = "") -> str:
     inside = ("namespaces", namespace) if resource.namespaced and namespace else ()
-    parts = (_prefix(resource.api_version), *inside, resource.plural, name, subresource)
+    parts = (prefix_of(resource.api_version), *inside, resource.plural, name, subresource)
     return "/".join(filter(None, parts))
 
 

@@ -12,15 +12,9 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable
 
 from noderotation.simulator.cluster.apiclient import Resource, WatchEvent
-from noderotation.simulator.cluster.objects import Obj, controller_ref, name_of, namespace_of
+from noderotation.simulator.cluster.objects import Key, Obj, controller_ref, key_of
 
 type Handler = Callable[[Obj | None, Obj | None], None]
-type Key = tuple[str, str]
-
-
-def key_of(obj: Obj) -> Key:
-    """Return namespace and name."""
-    return namespace_of(obj), name_of(obj)
 
 
 def _owner_of(obj: Obj) -> str | None:

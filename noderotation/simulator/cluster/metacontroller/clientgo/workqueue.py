@@ -108,17 +108,12 @@ class WorkQueue[K: Hashable]:
 
     def get(self) -> K | None:
         """Wait for a key and hand it out; None once the queue is shut."""
-        while True:
-            with self._changed:
-                if self._shut:
-                    return None
-                self._move_due()
-                if not self._ready:
-                    self._changed.wait(self._seconds_to_next())
-                    continue
-            key = self.take()
-            if key is not None:
-                return key
+        with self._changed:
+            while not self._shut:
+                if (key := self.take()) is not None:
+                    return key
+                self._changed.wait(self._seconds_to_next())
+        return None
 
     def done(self, key: K) -> None:
         """Give a key back, so that it may be handed out again."""
