@@ -7,6 +7,7 @@ RotationPolicy status and the ``check`` and ``rotate`` commands show every curre
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
 from hooks.rotation.checks.may_start.candidate import PoolSituation
 from hooks.rotation.checks.may_start.start import POOL_CHECKS
@@ -14,13 +15,15 @@ from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import NO_POLICY, InvalidPolicy, Policy
 
+_BLANK_POOL: Final = Pool("")
+
 
 def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> list[HeldBy]:
     """Return each setting, such as a dry run, that blocks new rotations in all NodePools of the policy.
 
     ``suspended`` is whether an administrator has paused rotations in the whole cluster.
     """
-    found = _held_by(Pool(""), policy, now, suspended=suspended)
+    found = _held_by(_BLANK_POOL, policy, now, suspended=suspended)
     # Obstacles that end by themselves come last.
     return sorted((each for each in found if each.of_policy), key=lambda e: e.until is not None)
 
@@ -42,13 +45,12 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
             f" The cause is {pool.move_problem[:700]!r}"
         )
         yield HeldBy("moveNotPermitted", why)
-    found = _held_by(pool, policy, now, suspended=False)
+    # A halt still blocks the nodes that `rotate --now` leaves out.
+    found = _held_by(replace(pool, rotate_now=None), policy, now, suspended=False)
     yield from (each for each in found if not each.of_policy)
 
 
 def _held_by(pool: Pool, policy: Policy, now: datetime, *, suspended: bool) -> Iterator[HeldBy]:
-    # A halt still blocks the nodes that `rotate --now` leaves out.
-    pool = replace(pool, rotate_now=None)
     situation = PoolSituation(
         now, pool, policy, lane=pool.lane(1), suspended=suspended, still_drains=None
     )
