@@ -32,12 +32,15 @@ from noderotation.flags.pool_choice import change_pools, pool_choice_flags, requ
 from noderotation.flags.request import deadline_flag, parse_created_before, parse_deadline
 from noderotation.flags.shared import all_flag, cluster_flags, grouped
 from noderotation.flags.values import duration_flag, zone_flag
+from noderotation.forecast.look_ups import look_up_workloads
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.plan.plan import ExistingNodes, initial_states_of
 from noderotation.forecast.model.requests.estimate import (
     RequestEstimate,
-    affected_states,
+    affected_pools,
     estimate_request,
+    starting_point,
 )
 from noderotation.forecast.model.requests.request import (
     Request,
@@ -450,18 +453,22 @@ def _remove_requests(
 def _estimate(
     cluster: AdminClient, request: Request, by: datetime | None, notes: list[str]
 ) -> tuple[RequestEstimate, UrgentAdvice]:
-    now, assumed = datetime.now(UTC).replace(microsecond=0), Assumptions()
+    now = datetime.now(UTC).replace(microsecond=0)
     listing = Listing(cluster.connection, notes, {*REQUIRED_KINDS, "Node"})
     # The cluster's clock can differ from this machine's, and the request counts from the cluster's time.
     now = next((each.since for each in request.urgent.values()), now)
 
-    def answer(fleet: Fleet) -> tuple[RequestEstimate, UrgentAdvice]:
+    def answer(fleet: Fleet, known: ExistingNodes) -> tuple[RequestEstimate, UrgentAdvice]:
         advice = advice_on(fleet, request, now) if request.urgent else UrgentAdvice()
-        return estimate_request(fleet, request, now, assumed, by), advice
+        return estimate_request(fleet, request, now, Assumptions(), by, known), advice
 
     if len(request.pools) > 1:
-        return answer(read_all_pools(listing).fleet)
+        return answer(read_all_pools(listing).fleet, {})
+    # The reader repeats a question while objects are missing, so the cheapest questions come first.
     reader = OnDemandReader(listing)
-    # The initial states need most objects, and are much faster to repeat than the estimate.
-    reader.answer(lambda fleet: affected_states(fleet, request, now, assumed))
-    return reader.answer(answer)
+    start = partial(starting_point, request=request, now=now)
+    reader.answer(partial(look_up_workloads, pools=request.pools, now=now))
+    pools = reader.answer(lambda fleet: affected_pools(start(fleet), request, now))
+    reader.answer(partial(look_up_workloads, pools=pools, now=now))
+    states = reader.answer(lambda fleet: initial_states_of(start(fleet), now, pools))
+    return reader.answer(partial(answer, known={e.obs.pool.name: e.lives for e in states}))
