@@ -10,12 +10,13 @@ from typing import Final
 from hooks import names
 from hooks.cluster.resources import NAMESPACES, Resource
 from hooks.cluster.responses import Json
-from hooks.rotation.model.selectors import matches
+from hooks.protocol.placement import selector
+from hooks.rotation.model.selectors import Selector, matches
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.permissions import is_allowed
 from noderotation.doctor.required_permissions import Permission
 from noderotation.doctor.results import Outcome, passed, warning
-from noderotation.doctor.workloads import find, parse_selector
+from noderotation.doctor.workloads import find
 
 _OPERATOR: Final = "/apis/monitoring.coreos.com/v1"
 _KINDS: Final = {"PrometheusRule": "rule", "ServiceMonitor": "serviceMonitor"}
@@ -64,28 +65,27 @@ def check_alerts(installation: Installation) -> Outcome | None:
             f" give them the labels and the namespace that it selects ({_GUIDE}).",
         )
     obstacles = [_obstacle(installation, server) for server in selecting]
-    for server, obstacle in zip(selecting, obstacles, strict=True):
-        if obstacle is None:
-            return passed(
-                f"The Prometheus {_key(server)} selects the alerts, may scrape noderotation, and has"
-                " an Alertmanager."
-            )
-    return obstacles[0]
+    if None not in obstacles:
+        return obstacles[0]
+    return passed(
+        f"The Prometheus {_key(selecting[obstacles.index(None)])} selects the alerts, may scrape"
+        " noderotation, and has an Alertmanager."
+    )
 
 
 def _selects(installation: Installation, server: Json, field: str, thing: Json) -> bool:
-    selector = server["spec"].get(f"{field}Selector")
-    if selector is None or not matches(parse_selector(selector), _labels(thing)):
+    objects = selector(server["spec"].get(f"{field}Selector"))
+    if objects is None or not matches(objects, _labels(thing)):
         return False
     namespace = thing["metadata"]["namespace"]
     # With this setting, a ServiceMonitor finds only the Services of its own namespace.
     is_confined = field == "serviceMonitor" and server["spec"].get("ignoreNamespaceSelectors")
     if is_confined and namespace != installation.namespace:
         return False
-    namespaces = server["spec"].get(f"{field}NamespaceSelector")
+    namespaces = selector(server["spec"].get(f"{field}NamespaceSelector"))
     if namespaces is None:
         return bool(namespace == server["metadata"]["namespace"])
-    return matches(parse_selector(namespaces), _namespace_labels(installation, namespace))
+    return matches(namespaces, _namespace_labels(installation, namespace))
 
 
 def _obstacle(installation: Installation, server: Json) -> Outcome | None:
@@ -121,7 +121,7 @@ def _is_admitted(installation: Installation, server: Json) -> bool:
         spec
         for spec in (each["spec"] for each in installation.client.first(path, MAX_OBJECTS))
         if "Ingress" in spec["policyTypes"]
-        and matches(parse_selector(spec.get("podSelector") or {}), hook_labels)
+        and matches(selector(spec.get("podSelector")) or Selector(), hook_labels)
     ]
     rules = (rule for spec in applying for rule in spec.get("ingress") or ())
     return not applying or any(
@@ -144,12 +144,11 @@ def _is_peer(installation: Installation, peer: Json, server: Json) -> bool:
         # The addresses of Prometheus are unknown, and a false warning could never be cleared.
         return True
     name, namespace = server["metadata"]["name"], server["metadata"]["namespace"]
-    if "namespaceSelector" not in peer:
+    namespaces = selector(peer.get("namespaceSelector"))
+    if namespaces is None:
         if namespace != installation.namespace:
             return False
-    elif not matches(
-        parse_selector(peer["namespaceSelector"]), _namespace_labels(installation, namespace)
-    ):
+    elif not matches(namespaces, _namespace_labels(installation, namespace)):
         return False
     # The operator gives these labels to the Pods.
     pod_labels = {
@@ -160,7 +159,7 @@ def _is_peer(installation: Installation, peer: Json, server: Json) -> bool:
         "operator.prometheus.io/name": name,
         "prometheus": name,
     }
-    return matches(parse_selector(peer.get("podSelector") or {}), pod_labels)
+    return matches(selector(peer.get("podSelector")) or Selector(), pod_labels)
 
 
 def _namespace_labels(installation: Installation, name: str) -> Mapping[str, str]:

@@ -67,21 +67,18 @@ def is_from_start_up(installation: Installation, event: Json) -> bool:
         return False
     if not _NOT_THERE_YET.search(event.get("message", "")):
         return False
-    if event["reason"] == "CreateError" and not _has_started(installation, event["involvedObject"]):
-        return False
+    # Metacontroller rarely retries a controller that it cannot start, so that one must be known to run.
+    name = event["involvedObject"]["name"]
+    if event["reason"] == "CreateError" and name != names.DECORATOR_CONTROLLER:
+        is_composite = name == names.COMPOSITE_CONTROLLER
+        if not (is_composite and any(policy.get("status") for policy in installation.policies)):
+            return False
     started = server.ready_since
     with suppress(CannotCheck, ClusterError):
         metacontroller = installation.metacontroller
         if metacontroller.ready_pods and not metacontroller.has_restarted:
             started = max(started, metacontroller.ready_since)
     return last_seen(event) <= started + _SETTLING
-
-
-def _has_started(installation: Installation, controller: Json) -> bool:
-    """Return whether a controller is known to run. Metacontroller rarely retries one that it cannot start."""
-    if controller["name"] == names.COMPOSITE_CONTROLLER:
-        return any(policy.get("status") for policy in installation.policies)
-    return bool(controller["name"] == names.DECORATOR_CONTROLLER)
 
 
 def last_seen(event: Json) -> datetime:

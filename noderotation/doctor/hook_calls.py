@@ -8,8 +8,7 @@ counter's value may be days old. If the counters cannot be read, :mod:`noderotat
 import re
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final
@@ -104,49 +103,37 @@ def _how_to_create_controllers(installation: Installation) -> str:
     return general
 
 
-@dataclass(frozen=True, slots=True)
-class _Counters:
-    """The call counters of one program, which are read through the API server's proxy to its Pods."""
-
-    workload: Workload
-    port: str
-    classify: Callable[[str, dict[str, str]], tuple[bool, str] | None]
-
-    def read(self) -> Counts:
-        """Return the current counters of all Ready Pods."""
-        if not self.workload.ready_pods:
-            raise CannotCheck(f"No Pod of {self.workload.name} is Ready.")
-        counts: Counts = Counter()
-        for pod in self.workload.ready_pods:
-            name = pod["metadata"]["name"]
-            path = PODS.object_path(name, self.workload.namespace)
-            text = self.workload.client.text(f"{path}:{self.port}/proxy{names.METRICS}")
-            for metric, labels, value in _SAMPLE.findall(text):
-                if key := self.classify(metric, dict(_LABEL.findall(labels))):
-                    counts[name, *key] += int(float(value))
-        return counts
+def _samples(workload: Workload, port: str) -> Iterator[tuple[str, str, dict[str, str], str]]:
+    """Yield the Pod, the metric, the labels and the value of each sample, through the API server's proxy."""
+    if not workload.ready_pods:
+        raise CannotCheck(f"No Pod of {workload.name} is Ready.")
+    for pod in workload.ready_pods:
+        name = pod["metadata"]["name"]
+        path = PODS.object_path(name, workload.namespace)
+        text = workload.client.text(f"{path}:{port}/proxy{names.METRICS}")
+        for metric, labels, value in _SAMPLE.findall(text):
+            yield name, metric, dict(_LABEL.findall(labels)), value
 
 
-def _hook_server_counters(installation: Installation) -> _Counters:
-    def classify(metric: str, labels: dict[str, str]) -> tuple[bool, str] | None:
-        if metric != f"{HOOK_DURATION.name}_count":
-            return None
-        return labels["hook"] == names.SYNC_NODEPOOL, labels["status"]
-
+def _hook_server_counters(installation: Installation) -> Counts:
     server = installation.require_hook_server()
-    return _Counters(server, server.port("http", 8080), classify)
+    counts: Counts = Counter()
+    for pod, metric, labels, value in _samples(server, server.port("http", 8080)):
+        if metric == f"{HOOK_DURATION.name}_count":
+            is_sync = labels["hook"] == names.SYNC_NODEPOOL
+            counts[pod, is_sync, labels["status"]] += int(float(value))
+    return counts
 
 
-def _metacontroller_counters(installation: Installation) -> _Counters:
-    def classify(metric: str, labels: dict[str, str]) -> tuple[bool, str] | None:
-        match = re.fullmatch("metacontroller_(sync|customize)_requests_total", metric)
-        if match is None or labels.get("controller_name") != names.DECORATOR_CONTROLLER:
-            return None
-        return match[1] == "sync", labels["code"]
-
+def _metacontroller_counters(installation: Installation) -> Counts:
     workload = installation.metacontroller
     address = workload.flag("--metrics-address") or ":9999"
-    return _Counters(workload, address.rpartition(":")[2], classify)
+    counts: Counts = Counter()
+    for pod, metric, labels, value in _samples(workload, address.rpartition(":")[2]):
+        match = re.fullmatch("metacontroller_(sync|customize)_requests_total", metric)
+        if match and labels.get("controller_name") == names.DECORATOR_CONTROLLER:
+            counts[pod, match[1] == "sync", labels["code"]] += int(float(value))
+    return counts
 
 
 def _without_counters(installation: Installation, resync: int, refusal: str) -> Outcome:
@@ -180,10 +167,9 @@ def _hook_calls(installation: Installation, wait: float) -> Outcome:
     # The shipped NetworkPolicy can block the API server's proxy to the hook server, but not the proxy to
     # a Metacontroller in other Pods. So the first counters that can be read are used.
     others = () if installation.runs_metacontroller else (_metacontroller_counters,)
-    for source in (_hook_server_counters, *others):
+    for read_counters in (_hook_server_counters, *others):
         try:
-            counters = source(installation)
-            before = counters.read()
+            before = read_counters(installation)
             break
         except (CannotCheck, ClusterError) as error:
             problems.append(str(error))
@@ -193,7 +179,7 @@ def _hook_calls(installation: Installation, wait: float) -> Outcome:
     calls: Counts = Counter()
     while (remaining := deadline - time.monotonic()) > 0:
         time.sleep(min(POLL_SECONDS, remaining))
-        calls = counters.read() - before
+        calls = read_counters(installation) - before
         if any(status == _UNAUTHORIZED or (sync and status == _OK) for _, sync, status in calls):
             break
     return judge_calls(calls, wait, resync)

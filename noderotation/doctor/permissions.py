@@ -33,10 +33,10 @@ class Declinable:
     setting: str
     """What a policy has to write if the permission is declined."""
 
-    @property
-    def needed(self) -> tuple[Permission, ...]:
-        """The permissions that the file grants."""
-        return granted(self.file)
+    def is_declined(self, installation: Installation) -> bool:
+        """Return whether the hook server lacks the permission. Raise if that cannot be found out."""
+        user = installation.require_hook_server().user
+        return not all(is_allowed(installation, user, one) for one in granted(self.file))
 
 
 EVICTIONS: Final = Declinable(
@@ -79,12 +79,6 @@ def check_hook_server(installation: Installation, *, policies: Sequence[Policy] 
 def advice_to_grant(installation: Installation, *parts: Declinable) -> str:
     """Return a sentence on how to grant the permissions."""
     return installation.advice(",".join(e.value for e in parts), *(e.file for e in parts))
-
-
-def lacks(installation: Installation, needed: Iterable[Permission]) -> bool:
-    """Return whether the hook server lacks one of the permissions. Raise if that cannot be found out."""
-    user = installation.require_hook_server().user
-    return not all(is_allowed(installation, user, one) for one in needed)
 
 
 def is_allowed(installation: Installation, user: str, permission: Permission) -> bool:
@@ -131,7 +125,7 @@ def _review(
     files: str,
     used: Sequence[Declinable] = (),
 ) -> Outcome:
-    needed = (*needed, *(one for part in used for one in part.needed))
+    needed = (*needed, *(one for part in used for one in granted(part.file)))
     statuses = {one: _ask(installation, user, one) for one in dict.fromkeys(needed)}
     missing = {one: status for one, status in statuses.items() if not status.get("allowed")}
     if not missing:
@@ -141,11 +135,11 @@ def _review(
     refusal = "; ".join(dict.fromkeys(filter(None, reasons))) or "allowed: false"
     message = f"{user} is not allowed to: {listed}."
     fix = f"Grant the roles in {files} to this ServiceAccount."
-    if declined := [part for part in used if not missing.keys().isdisjoint(part.needed)]:
+    if declined := [part for part in used if not missing.keys().isdisjoint(granted(part.file))]:
         grant = advice_to_grant(installation, *declined)
         settings = " and ".join(f"`{part.setting}`" for part in declined)
         choice = f"{grant} To do without that, write {settings} in your policies."
-        is_all = missing.keys() <= {one for part in declined for one in part.needed}
+        is_all = missing.keys() <= {one for part in declined for one in granted(part.file)}
         fix = choice if is_all else f"{fix} {choice}"
     if missing.keys() <= OPTIONAL:
         return warning(f"{message} Most rotations work without these permissions.", fix, refusal)

@@ -11,7 +11,7 @@ from typing import Final
 from hooks import names, settings
 from hooks.cluster.resources import Resource
 from noderotation.doctor.installation import Installation
-from noderotation.doctor.permissions import DECLINABLE, advice_to_grant, lacks, valid_policies
+from noderotation.doctor.permissions import DECLINABLE, advice_to_grant, valid_policies
 from noderotation.doctor.results import Outcome, Result, passed, run, warning
 from noderotation.doctor.workloads import find
 from noderotation.forecast.parts_off import NO_DRAIN, NO_LAST_REPLICA
@@ -43,7 +43,7 @@ def check_protections_off(installation: Installation) -> list[Result]:
 
 def _nothing_off(installation: Installation) -> Outcome | None:
     # Other checks report a missing installation, and a permission that a policy needs.
-    if installation.hook_server is None or any(lacks(installation, e.needed) for e in DECLINABLE):
+    if installation.hook_server is None or any(e.is_declined(installation) for e in DECLINABLE):
         return None
     return passed("No protection is turned off.")
 
@@ -55,7 +55,7 @@ def _permissions(installation: Installation) -> Outcome | None:
     declined = [
         part
         for part in DECLINABLE
-        if not any(map(part.is_used_by, policies)) and lacks(installation, part.needed)
+        if not any(map(part.is_used_by, policies)) and part.is_declined(installation)
     ]
     if not declined:
         return None

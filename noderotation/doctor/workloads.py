@@ -10,7 +10,9 @@ from hooks.cluster.dry_run import DryRunClient
 from hooks.cluster.errors import NotFound, NotServed
 from hooks.cluster.resources import PODS, UNFINISHED, Resource
 from hooks.cluster.responses import Json
-from hooks.rotation.model.selectors import Requirement, Selector, format_selector
+from hooks.protocol.core_shapes import SelectorShape
+from hooks.protocol.placement import selector
+from hooks.rotation.model.selectors import Selector, format_selector
 from noderotation.doctor.results import CannotCheck
 
 CONFIGMAPS: Final = Resource("/api/v1", "configmaps")
@@ -25,19 +27,9 @@ def find(client: DryRunClient, path: str) -> Json | None:
         return None
 
 
-def selector_text(selector: Json) -> str:
+def selector_text(shape: SelectorShape | None) -> str:
     """Return the JSON of a label selector in the syntax of ``kubectl --selector``."""
-    return format_selector(parse_selector(selector))
-
-
-def parse_selector(selector: Json) -> Selector:
-    """Return a label selector that the API server has validated."""
-    expressions = tuple(
-        Requirement(entry["key"], entry["operator"], tuple(entry.get("values") or ()))
-        for entry in selector.get("matchExpressions") or ()
-    )
-    labels = tuple((selector.get("matchLabels") or {}).items())
-    return Selector(labels, expressions)
+    return format_selector(selector(shape) or Selector())
 
 
 @dataclass(frozen=True)
