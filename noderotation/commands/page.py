@@ -5,7 +5,6 @@ from contextlib import ExitStack, suppress
 
 import click
 
-from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.forecast.model.engine.event_queue import ForecastTooLarge
 from noderotation.forecast.model.engine.simulated_node import Assumptions
@@ -20,7 +19,6 @@ from noderotation.page.server import LivePage
 @click.command(name="page")
 @forecast_flags
 @what_if_flags
-@comparison_flags
 @click.option(
     "--port",
     type=click.IntRange(0, 65535),

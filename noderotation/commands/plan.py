@@ -8,7 +8,6 @@ from functools import partial
 import click
 
 from noderotation.console import print_note, print_result, print_text, printable, to_json
-from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
 from noderotation.flags.request import PreviewFlags, preview_flags
@@ -48,7 +47,6 @@ from noderotation.progress import progress_reporter
 @question_flags
 @preview_flags
 @what_if_flags
-@comparison_flags
 @output_flag(
     "text",
     "json",

@@ -49,7 +49,7 @@ from noderotation.forecast.model.requests.request import (
     build_request,
     requested_claims,
 )
-from noderotation.forecast.model.requests.urgent import UrgentAdvice, advice_on
+from noderotation.forecast.model.requests.urgent import commands_for_dead_pods, urgent_warnings
 from noderotation.inputs.access import Access
 from noderotation.inputs.claim_names import claim_name_of
 from noderotation.inputs.cluster_reading import OnDemandReader, read_all_pools
@@ -274,10 +274,10 @@ def _print_commands(commands: Sequence[str]) -> None:
 def _with_estimate(
     cluster: AdminClient, answer: rollout.Answer, by: datetime | None, *, must_succeed: bool
 ) -> rollout.Answer:
-    request = answer.request
-    notes = list(request.notes)
+    notes = list(answer.request.notes)
     try:
-        estimate, advice = _estimate(cluster, request, by, notes)
+        listing = Listing(cluster.connection, notes, {*REQUIRED_KINDS, "Node"})
+        return _estimate(listing, answer, by)._replace(notes=notes)
     except (ClusterError, InputError) as error:
         if must_succeed:
             raise
@@ -285,10 +285,6 @@ def _with_estimate(
         subject = "The command" if answer.is_preview else "The request is saved, but the command"
         failure = f"{subject} could not check whether anything will delay the rotation: {error}"
         return answer._replace(notes=notes, failure=failure)
-    request = replace(request, warnings=(*request.warnings, *advice.warnings))
-    return answer._replace(
-        request=request, estimate=estimate, notes=notes, commands=advice.commands
-    )
 
 
 def _check_combination(selectors: Selectors, *, cancel: bool, has_deadline: bool) -> None:
@@ -450,20 +446,25 @@ def _remove_requests(
     return pools
 
 
-def _estimate(
-    cluster: AdminClient, request: Request, by: datetime | None, notes: list[str]
-) -> tuple[RequestEstimate, UrgentAdvice]:
+def _estimate(listing: Listing, answer: rollout.Answer, by: datetime | None) -> rollout.Answer:
+    request = answer.request
     now = datetime.now(UTC).replace(microsecond=0)
-    listing = Listing(cluster.connection, notes, {*REQUIRED_KINDS, "Node"})
     # The cluster's clock can differ from this machine's, and the request counts from the cluster's time.
     now = next((each.since for each in request.urgent.values()), now)
 
-    def answer(fleet: Fleet, known: ExistingNodes) -> tuple[RequestEstimate, UrgentAdvice]:
-        advice = advice_on(fleet, request, now) if request.urgent else UrgentAdvice()
-        return estimate_request(fleet, request, now, Assumptions(), by, known), advice
+    def estimated(fleet: Fleet, known: ExistingNodes) -> rollout.Answer:
+        estimate = estimate_request(fleet, request, now, Assumptions(), by, known)
+        if not request.urgent:
+            return answer._replace(estimate=estimate)
+        warnings = (*request.warnings, *urgent_warnings(fleet, request, now))
+        return answer._replace(
+            request=replace(request, warnings=warnings),
+            estimate=estimate,
+            commands=commands_for_dead_pods(fleet, request.claims),
+        )
 
     if len(request.pools) > 1:
-        return answer(read_all_pools(listing).fleet, {})
+        return estimated(read_all_pools(listing).fleet, {})
     # The reader repeats a question while objects are missing, so the cheapest questions come first.
     reader = OnDemandReader(listing)
     start = partial(starting_point, request=request, now=now)
@@ -471,4 +472,4 @@ def _estimate(
     pools = reader.answer(lambda fleet: affected_pools(start(fleet), request, now))
     reader.answer(partial(look_up_workloads, pools=pools, now=now))
     states = reader.answer(lambda fleet: initial_states_of(start(fleet), now, pools))
-    return reader.answer(partial(answer, known={e.obs.pool.name: e.lives for e in states}))
+    return reader.answer(partial(estimated, known={e.obs.pool.name: e.lives for e in states}))

@@ -113,8 +113,7 @@ def command(*, request: _Request, namespace: str, access: Access, output: str) -
             result = cluster.sweep(namespace, dry_run=dry_run)
             drift = unblock_drift(cluster, dry_run=dry_run) if unblocks else find_blocked(cluster)
     if output == "json":
-        removed = [_as_json(change) for change in result.changes]
-        click.echo(to_json({"removed": removed, **_drift_json(drift)}))
+        click.echo(to_json(_as_json(result.changes, drift)))
     else:
         _print_changes(result.changes, drift, request)
     for note in drift.notes:
@@ -185,26 +184,21 @@ def _print_summary(changes: tuple[Change, ...], drift: Unblocked, *, dry_run: bo
         print_text("Add --all to see every change.")
 
 
-def _drift_json(drift: Unblocked) -> dict[str, object]:
-    changes = [
+def _as_json(changes: tuple[Change, ...], drift: Unblocked) -> dict[str, object]:
+    removed = [
+        {"kind": each.kind, "namespace": each.namespace, "name": each.name, "keys": list(each.keys)}
+        for each in changes
+    ]
+    edits = [
         {"nodePool": edit.name, "patch": edit.patch, "managedBy": edit.manager or None}
         for edit in (*drift.edits, *drift.for_git)
     ]
-    members = {
-        # The edits of NodePool disruption budgets.
-        "budgetChanges": changes,
-        # The NodePools in which drift stays blocked.
-        "driftBlocked": drift.blocked,
-    }
-    return {name: value for name, value in members.items() if value}
-
-
-def _as_json(change: Change) -> dict[str, object]:
     return {
-        "kind": change.kind,
-        "namespace": change.namespace,
-        "name": change.name,
-        "keys": list(change.keys),
+        "removed": removed,
+        # The edits of NodePool disruption budgets.
+        **({"budgetChanges": edits} if edits else {}),
+        # The NodePools in which drift stays blocked.
+        **({"driftBlocked": drift.blocked} if drift.blocked else {}),
     }
 
 

@@ -4,11 +4,14 @@ A command receives the flags as two objects: a :class:`Source` (what to read) an
 (what the forecast assumes).
 """
 
+import re
 from functools import wraps
 from typing import Final
 
 import click
 
+from hooks.protocol.manifests.suggestions import format_value
+from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.model.durations import format_human_duration
 from noderotation.flags.connection import connection_flags
 from noderotation.flags.shared import (
@@ -18,9 +21,28 @@ from noderotation.flags.shared import (
     file_flags,
     grouped,
 )
-from noderotation.flags.values import MAX_DURATION, SECOND, duration_flag
+from noderotation.flags.values import MAX_DURATION, SECOND, duration_flag, zone_flag
 from noderotation.forecast.model.engine.event_queue import ForecastTooLarge
 from noderotation.forecast.model.engine.simulated_node import Assumptions
+from noderotation.forecast.model.engine.working_hours import WorkingHours
+
+_TIME: Final = r"(\d\d?)(?::([0-5]\d))?"
+_HOURS: Final = rf"(?ai)(?:([a-z][-a-z, ]*) )?{_TIME}-{_TIME}"
+_MINUTES_PER_DAY: Final = 24 * 60
+
+
+def _parse_hours(_context: click.Context, _flag: click.Parameter, text: str | None) -> WorkingHours:
+    if text is None:
+        return WorkingHours()
+    if match := re.fullmatch(_HOURS, text.strip()):
+        start, end = (int(match[n]) * 60 + int(match[n + 1] or 0) for n in (2, 4))
+        days = frozenset(parse_weekdays(match[1])) if match[1] else WorkingHours().days
+        if days and start != end and start < _MINUTES_PER_DAY and end <= _MINUTES_PER_DAY:
+            return WorkingHours(days, start, end)
+    raise click.BadParameter(
+        f"{format_value(text)} is not a range of working hours. Write the days and the hours, such as"
+        " 'Mon-Fri 08:00-18:00' or 'Mon,Wed,Sat 10:00-14:00'. Give the time zone with --timezone."
+    )
 
 
 def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction: float) -> float:
@@ -105,6 +127,23 @@ what_if_flags: Final = combined(
         "--protect-last-replica",
         is_flag=True,
         help="Like --graceful-drain, even if the installation has turned protectLastReplica off.",
+    ),
+    click.option(
+        "--working-hours",
+        metavar="'DAYS HH:MM-HH:MM'",
+        callback=_parse_hours,
+        help="The hours in which a drain counts as being in working hours. The default is"
+        " 'Mon-Fri 09:00-17:00'.",
+    ),
+    zone_flag(
+        "working_zone",
+        help="The time zone of the working hours, such as Europe/Berlin. The default is the zone of"
+        " the first maintenance window, or UTC if there is no RotationPolicy.",
+    ),
+    duration_flag(
+        "--job-time",
+        help="How long the Jobs that run now are assumed to keep running. By default, a Job runs until"
+        " its activeDeadlineSeconds, or else for as long again as it has already run.",
     ),
     file_arguments,
 )
