@@ -38,7 +38,7 @@ class Outlook:
 class Timers:
     """The times at which the waits of a NodePool can end."""
 
-    phase_limits: Sequence[datetime]
+    phase_limits: Sequence[datetime | None]
     """When the phase of each rotation in progress reaches its time limit, or is expected to end."""
     drain_limits: Sequence[datetime]
     verifications: Sequence[datetime]
@@ -78,10 +78,12 @@ def outlook_of(
     # The simulation starts a rotation at once, so it does not know what the real NodePool waits for.
     unforeseen = idle and not has_turn and start is not None and start <= now
     is_empty = any(c.name == lane.lane.anchor and is_shutting_down(c, now) for c in lane.claims)
+    missing = replacement_blocker(lane, governed.policy) if governed.policy.recreate else None
     stuck = (
         (decision.reason is Reason.DRAIN_STUCK and not is_empty)
         or any(limit < now for limit in timers.drain_limits)
-        or _lacks_a_replacement(lane, governed)
+        # A Recreate rotation has waited for its new node for longer than readyTimeout.
+        or (missing is not None and missing.overdue)
         or (bool(waiting) and all(node.load.workloads & timers.stuck_workloads for node in waiting))
         # The simulation rotates the node on its last chance, but no last chance ends the wait for a Pod.
         or (
@@ -128,12 +130,6 @@ def stuck_workloads(fleet: Fleet, now: datetime) -> frozenset[str]:
         if claim and grace and claim.deleting_since and now - claim.deleting_since > grace:
             stuck |= lane.reserved
     return frozenset(stuck)
-
-
-def _lacks_a_replacement(obs: Observation, governed: Governed) -> bool:
-    """Return whether a Recreate rotation has waited for its new node for longer than ``readyTimeout``."""
-    missing = replacement_blocker(obs, governed.policy) if governed.policy.recreate else None
-    return missing is not None and missing.overdue
 
 
 def _first_after(now: datetime, times: Iterable[datetime | None]) -> datetime | None:

@@ -4,7 +4,7 @@ To find out why a rotation does or does not start, this module runs the hook ser
 cluster snapshot.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
@@ -39,7 +39,7 @@ from noderotation.forecast.model.engine.closing import (
 )
 from noderotation.forecast.model.engine.failing_moves import with_expected_stop
 from noderotation.forecast.model.engine.fleet import Fleet
-from noderotation.forecast.model.engine.simulated_node import Cause, SimulatedNode
+from noderotation.forecast.model.engine.simulated_node import Attempt, Cause, SimulatedNode
 from noderotation.forecast.model.plan.draining import (
     describe_drains,
     draining_nodes,
@@ -78,7 +78,8 @@ class RotationProgress:
     pre_pull: PrePullStatus | None = None
     deregistering_until: datetime | None = None
     """When the wait for the load balancers ends, if that wait has begun and the drain has not."""
-    upcoming: Upcoming | None = None
+    attempt: Attempt | None = None
+    """The forecast of the rotation."""
 
     def time_limit(self, now: datetime, assumed: timedelta | None = None) -> datetime | None:
         """Return when the phase reaches its ``bound``, or the ``assumed`` one if it has none.
@@ -193,10 +194,12 @@ def pool_status_of(
         *_describe_skipped_nodes(pool, remaining),
         *_describe_failed_attempts(obs),
     ]
-    events = [each.upcoming for each in rotations if each.upcoming is not None]
+    events = [e for each in rotations if policy and (e := _upcoming(fleet, obs, policy, each))]
+    # A move has no time limit, but is expected to delete its node, or to end after a stop.
+    moves = (each.attempt for each in rotations if each.attempt and each.phase is Phase.MOVING)
     timers = Timers(
-        [*_time_limits(rotations, now), *_ends_of_moves(rotations, nodes)],
-        _time_limits((each for each in rotations if each.phase is Phase.DRAINING), now),
+        [*(each.time_limit(now) for each in rotations), *(e.deleted or e.end for e in moves)],
+        [each.time_limit(now) or NEVER for each in rotations if each.phase is Phase.DRAINING],
         [each.until for each in queue.safety.verifications],
         queue.next_due,
         stuck_workloads(fleet, now),
@@ -295,26 +298,23 @@ def _rotations_in_progress(
     if policy is not None:
         claims = (with_expected_stop(fleet, policy, claim, obs.now) for claim in obs.claims)
         obs = replace(obs, claims=tuple(claims))
-    rotations = []
-    for active in active_rotations_of(obs):
-        progress = _rotation_status(fleet, active, policy, obs.now)
-        life = next((node for node in nodes if node.claim.name == active.claim.name), None)
-        upcoming = None if policy is None else _upcoming(fleet, obs, policy, progress, life)
-        pull = pre_pull_status_of(fleet, policy, active.claim)
-        is_early = active.claim.name in early
-        rotations.append(replace(progress, early=is_early, pre_pull=pull, upcoming=upcoming))
-    return rotations
+    attempts = {node.claim.name: node.attempts[0] for node in nodes if node.attempts}
+    return [
+        replace(
+            _rotation_status(fleet, active, policy, obs.now),
+            early=active.claim.name in early,
+            pre_pull=pre_pull_status_of(fleet, policy, active.claim),
+            attempt=attempts.get(active.claim.name),
+        )
+        for active in active_rotations_of(obs)
+    ]
 
 
 def _upcoming(
-    fleet: Fleet,
-    obs: Observation,
-    policy: Policy,
-    progress: RotationProgress,
-    life: SimulatedNode | None,
+    fleet: Fleet, obs: Observation, policy: Policy, progress: RotationProgress
 ) -> Upcoming | None:
     rotation = progress.rotation
-    attempt = life.attempts[0] if life is not None and life.attempts else None
+    attempt = progress.attempt
     if progress.phase is Phase.MOVING:
         return upcoming_in_move(fleet, rotation, policy, attempt, obs.now)
     limit = progress.time_limit(obs.now)
@@ -326,21 +326,6 @@ def _upcoming(
     if limit is None and attempt is not None and attempt.end and attempt.end > obs.now:
         return Upcoming("drain ends", attempt.end)
     return None
-
-
-def _time_limits(rotations: Iterable[RotationProgress], now: datetime) -> list[datetime]:
-    """Return when the phase of each rotation reaches its time limit, if it has one. A move has none."""
-    limits = (each.time_limit(now) for each in rotations)
-    return [limit for limit in limits if limit is not None]
-
-
-def _ends_of_moves(
-    rotations: Sequence[RotationProgress], nodes: Sequence[SimulatedNode]
-) -> list[datetime]:
-    """Return when each move in progress is expected to delete its node, or to end after a stop."""
-    moving = {each.rotation.claim.name for each in rotations if each.rotation.is_moving}
-    attempts = (node.attempts[0] for node in nodes if node.claim.name in moving and node.attempts)
-    return [end for attempt in attempts if (end := attempt.deleted or attempt.end)]
 
 
 def _describe_blocked_drains(
