@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable
 
-from hooks.rotation.model.moves import Return
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -12,17 +11,14 @@ from noderotation.forecast.kept_nodes import kept_after_releases, released_workl
 def faulty_drain_warning(pool: Pool, claims: Iterable[Claim]) -> str:
     """Return sentences about the NodePool's nodes that only noderotation keeps, or "" if it has none."""
     warnings = [_warning_after_failures(pool, claims)]
-    warnings += (_warning_after_release(pool, entry) for entry in kept_after_releases(pool))
-    return " ".join(filter(None, warnings))
-
-
-def _warning_after_release(pool: Pool, entry: Return) -> str:
-    return (
+    warnings += (
         f"In NodePool {pool.name}, the new version of {released_workloads(entry)} did not become Ready on"
         f" a new node, so Node {entry.node} is kept for the earlier version. Without noderotation,"
         " Karpenter can drain that node, with no way back. Find out first whether the release or the new"
         " node is at fault."
+        for entry in kept_after_releases(pool)
     )
+    return " ".join(filter(None, warnings))
 
 
 def _warning_after_failures(pool: Pool, claims: Iterable[Claim]) -> str:

@@ -26,8 +26,6 @@ class PauseEffects:
     draining: Sequence[Claim]
     waiting: Sequence[Claim]
     """The nodes whose rotation has started, but has not deleted them yet."""
-    moving: Sequence[Claim]
-    """Those of the ``waiting`` nodes whose Pods are being moved. A freeze ends such a rotation."""
     drifted: Sequence[Claim]
     """The Drifted nodes that no NodePool disruption budget keeps from Karpenter at all times."""
     expiring_later: Sequence[Claim] | None = None
@@ -61,7 +59,6 @@ def pause_effects(
         expiring=[c for c in live if _expires_frozen(c, frozen[c.pool])],
         draining=[c for c in own if c.deleting],
         waiting=waiting,
-        moving=[c for c in waiting if c.is_moving],
         drifted=[c for c in live if c.drifted and not frozen[c.pool].drift_is_held],
     )
 

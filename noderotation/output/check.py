@@ -66,8 +66,8 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
         "pools": [
             {
                 "nodePool": entry.pool,
-                "policy": entry.policy,
-                "strategy": entry.strategy,
+                "policy": entry.policy.name,
+                "strategy": entry.policy.strategy,
                 # The longest time between two window openings (P).
                 "periodSeconds": entry.schedule.period,
                 # The longest rotation (t_rot).
@@ -110,7 +110,7 @@ def as_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) -> str
     alike = defaultdict(list)
     for entry in report.figures:
         codes = {row.finding.code for row in report.rows if row.pool == entry.pool}
-        policy = f'RotationPolicy "{entry.policy}", with the strategy {entry.strategy}'
+        policy = f'RotationPolicy "{entry.policy.name}", with the strategy {entry.policy.strategy}'
         verdict = " ".join(_judge_windows(entry, codes)).rstrip()
         sentences = (verdict, *_describe_schedule(entry, codes))
         alike[policy, sentences].append(entry.pool)
@@ -173,7 +173,7 @@ def _describe_rows(rows: Sequence[Row]) -> str:
     """Return one message for the findings with the same code."""
     first = rows[0]
     pools = {row.pool for row in rows if row.pool}
-    place = named_pools(pools, 3) if pools else _subject_of(first)
+    place = named_pools(pools, 3) if pools else first.subject
     if len(pools) > 1 and len({row.finding.message for row in rows}) > 1:
         place += f". For example, in {first.pool}"
     label = _SEVERITY_LABELS[first.finding.severity].strip()
@@ -183,7 +183,10 @@ def _describe_rows(rows: Sequence[Row]) -> str:
 
 
 def _by_subject(rows: Iterable[Row]) -> list[list[str]]:
-    return [[subject, *map(_format_finding, own)] for subject, own in groupby(rows, _subject_of)]
+    return [
+        [subject, *map(_format_finding, own)]
+        for subject, own in groupby(rows, lambda row: row.subject)
+    ]
 
 
 def _nodepool_lines(
@@ -209,11 +212,7 @@ def _describe_schedule(entry: PoolSchedule, codes: set[str]) -> tuple[str, ...]:
 
 
 def _judge_windows(entry: PoolSchedule, codes: set[str]) -> _Verdict:
-    return _find_obstacle(entry, codes) or _judge_sufficiency(entry, codes)
-
-
-def _find_obstacle(entry: PoolSchedule, codes: set[str]) -> _Verdict | None:
-    """Return what keeps rotations from starting at all, or None if nothing does."""
+    """Return what keeps rotations from starting at all, or else whether the windows are sufficient."""
     if not entry.expire_after_valid:
         return _Verdict(
             "The maintenance windows cannot be checked, because the NodePool's expireAfter is invalid."
@@ -229,7 +228,7 @@ def _find_obstacle(entry: PoolSchedule, codes: set[str]) -> _Verdict | None:
             "The NodePool's spec.limits leave no room for one more node of its average size, so "
             "rotations may not start in any window. Run `noderotation suggest` for advice."
         )
-    return None
+    return _judge_sufficiency(entry, codes)
 
 
 def _judge_sufficiency(entry: PoolSchedule, codes: set[str]) -> _Verdict:
@@ -339,7 +338,9 @@ def _describe_capacity(entry: PoolSchedule) -> str:
 def _describe_starts(entry: PoolSchedule) -> str:
     """Return how many rotations can start in a window, with the range if the windows differ in length."""
     schedule, now = entry.schedule, entry.computed_at
-    lengths = Counter(w.end - w.start for w in occurrences(entry.windows, now, now + HORIZON))
+    lengths = Counter(
+        w.end - w.start for w in occurrences(entry.policy.windows, now, now + HORIZON)
+    )
     usual = [_starts_in(length, schedule) for length, n in lengths.items() if n > _CLOCK_CHANGES]
     fewest, most = min(usual, default=schedule.capacity), max(usual, default=schedule.capacity)
     text = (
@@ -357,10 +358,6 @@ def _describe_starts(entry: PoolSchedule) -> str:
 
 def _starts_in(length: timedelta, schedule: Schedule) -> int:
     return -(-length // schedule.start_interval) * schedule.lanes
-
-
-def _subject_of(row: Row) -> str:
-    return f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
 
 
 def _format_finding(row: Row) -> str:

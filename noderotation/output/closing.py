@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from hooks.rotation.checks.may_move.drain_blockers import join_first
 from hooks.rotation.model.durations import format_human_duration
 from noderotation.forecast.model.engine.closing import ClosedNode
-from noderotation.forecast.model.engine.simulated_node import Attempt, SimulatedNode
+from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 from noderotation.forecast.model.plan.plan import Plan, PoolPlan
 from noderotation.forecast.model.status.pool_status import PoolStatusReport
 from noderotation.forecast.wording import counted, roughly
@@ -41,19 +41,6 @@ def plan_lines(pool: PoolPlan, plan: Plan) -> Iterator[str]:
         f" {format_human_duration(pool.policy.jobs.close_before)} (jobs.closeBefore) after a node"
         " is closed."
     )
-
-
-def summary_fields(plan: Plan) -> dict[str, object]:
-    """Return the member of the plan's ``summary`` that sums the hours for which nodes are closed."""
-    has_jobs = any(pool.policy is not None and pool.policy.closes_ahead for pool in plan.pools)
-    # With `jobs.closeBefore`, the hours in which nodes accept no new Pods.
-    return {"closedHours": closed_hours(plan.lives, plan)} if has_jobs else {}
-
-
-def attempt_fields(attempt: Attempt) -> dict[str, object]:
-    """Return the member of a planned rotation that says when its node is closed, if the node is."""
-    # When the node stops accepting Pods, if it does.
-    return {} if attempt.closed is None else {"closedAt": attempt.closed}
 
 
 def status_lines(nodes: Iterable[ClosedNode], now: datetime) -> list[str]:

@@ -231,22 +231,21 @@ def comparison_fields(report: Report) -> dict[str, object]:
                 "end": format_clock(hours.end),
                 "timezone": hours.timezone,
             },
-            "total": _both_sides(alone, planned, None),
-            "pools": [{"nodePool": n, **_both_sides(alone, planned, n)} for n in alone.pools],
+            "total": _both_sides(alone.total, planned.total if planned else None),
+            "pools": [
+                {"nodePool": name, **_both_sides(own, planned.pools[name] if planned else None)}
+                for name, own in alone.pools.items()
+            ],
         },
     }
 
 
-def _both_sides(alone: Side, planned: Side | None, pool: str | None) -> dict[str, object]:
+def _both_sides(alone: Measures, planned: Measures | None) -> dict[str, object]:
     return {
-        "karpenterAlone": _side_fields(alone, pool),
+        "karpenterAlone": measure_fields(alone),
         # Null without a RotationPolicy.
-        "planned": planned and _side_fields(planned, pool),
+        "planned": planned and measure_fields(planned),
     }
-
-
-def _side_fields(side: Side, pool: str | None) -> dict[str, object]:
-    return measure_fields(side.total if pool is None else side.pools[pool])
 
 
 def measure_fields(measures: Measures) -> dict[str, object]:

@@ -244,8 +244,7 @@ def _warnings(report: Report) -> Iterator[Harm]:
 def _harms_of_rows(rows: Sequence[Row]) -> Iterator[Harm]:
     for row in rows:
         first, _, rest = row.finding.message.partition(". ")
-        place = f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
-        yield Harm(row.finding.code, f"{place}: {causes.with_period(first)}", rest)
+        yield Harm(row.finding.code, f"{row.subject}: {causes.with_period(first)}", rest)
 
 
 def _harm(code: str, message: str, advice: str) -> Harm:

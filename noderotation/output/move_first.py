@@ -10,7 +10,6 @@ from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.reasons import Reason
 from noderotation.forecast.model.engine.active_rotations import ActiveRotation
 from noderotation.forecast.model.engine.causes import with_period
-from noderotation.forecast.model.engine.simulated_node import Attempt
 from noderotation.forecast.model.plan.move_status import PoolWait, describe_expiry, describe_problem
 from noderotation.forecast.model.status.pool_status import PoolStatusReport, RotationProgress
 from noderotation.forecast.wording import counted, roughly
@@ -153,11 +152,3 @@ def rotation_fields(rotation: ActiveRotation) -> dict[str, object]:
         "cause": move.cause or None,
     }
     return {"move": fields}
-
-
-def attempt_fields(attempt: Attempt) -> dict[str, object]:
-    """Return the member of a planned attempt that says when its Pods are moved, if any are."""
-    move = attempt.move
-    if move is None:
-        return {}
-    return {"move": {"start": move.start, "end": move.end, "pods": len(move.pods)}}

@@ -101,14 +101,14 @@ def effect_blocks(
 
 
 def _describe_rotations(effects: PauseEffects) -> Iterator[str]:
-    if surging := [claim for claim in effects.waiting if claim not in effects.moving]:
+    if surging := [claim for claim in effects.waiting if not claim.is_moving]:
         yield (
             f"The rotations of these nodes stop before the drain: {_names(surging)}. Those"
             " nodes can stay cordoned meanwhile."
         )
-    if effects.moving:
+    if moving := [claim for claim in effects.waiting if claim.is_moving]:
         yield (
-            f"noderotation stops moving Pods off these nodes, and uncordons them: {_names(effects.moving)}."
+            f"noderotation stops moving Pods off these nodes, and uncordons them: {_names(moving)}."
             " Moved Pods that fail still go back. Each node stays protected until its moved Pods are"
             " healthy or back."
         )

@@ -6,7 +6,7 @@ from itertools import groupby
 
 from hooks.rotation.model.codes import Finding
 from noderotation.forecast.check_report import Row
-from noderotation.forecast.model.comparison.pod_risks import EXPLANATIONS, PodRisk, advice_for_all
+from noderotation.forecast.model.comparison.pod_risks import EXPLANATIONS, PodRisk
 from noderotation.forecast.report import Report
 from noderotation.forecast.wording import counted, local
 from noderotation.output import words
@@ -33,7 +33,8 @@ def risk_blocks(report: Report) -> Iterator[list[str]]:
             f" {describe_risk(risk, report.zone_of(risk.claim.pool))}"
             for risk in risks
         ]
-        yield [*lines, f"  What to do: {advice_for_all(risks)}"]
+        # The longest advice includes what helps only some of the Pods.
+        yield [*lines, f"  What to do: {max((risk.advice for risk in risks), key=len)}"]
 
 
 def risk_summaries(report: Report) -> Iterator[str]:

@@ -126,7 +126,11 @@ def _summary(answer: Answer, brevity: _Brevity) -> Iterator[str]:
         yield failed_nodes.describe(node, answer.zone)
     if with_context or not (by and answer.is_preview):
         yield confirmation(answer)
-    yield now_sentence(answer)
+    if until := answer.request.now_until:
+        yield (
+            f"Until {local(until, answer.zone)}, noderotation ignores the maintenance windows and"
+            " drift.soak for this request."
+        )
     yield answer.failure
     pools = [pool for pool, texts in estimate.obstacles.items() if NO_POLICY in texts]
     if pools and (with_context or not estimate.changes):
@@ -139,17 +143,6 @@ def _summary(answer: Answer, brevity: _Brevity) -> Iterator[str]:
     )
     if with_context:
         yield karpenter_sentence(done)
-
-
-def now_sentence(answer: Answer) -> str:
-    """Return what ``--now`` changes, or "" for another request."""
-    until = answer.request.now_until
-    if until is None:
-        return ""
-    return (
-        f"Until {local(until, answer.zone)}, noderotation ignores the maintenance windows and drift.soak"
-        " for this request."
-    )
 
 
 def karpenter_sentence(done: Sequence[Outcome]) -> str:

@@ -1,7 +1,7 @@
 """Sum up a what-if for every output format: what the forecast cannot tell, or else before and after."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final, NamedTuple
 
@@ -226,11 +226,6 @@ def _describe_stranded(what_if: WhatIf) -> str:
         f"The change leaves Pods of {counted(len(titles), 'workload')} without a NodePool, so they go down"
         f" with their nodes: {format_name_list(titles, 2)}. Pod {first.pod.key} {first.why}."
     )
-
-
-def without_change_notes(report: Report) -> Report:
-    """Return the report without the notes that a summary repeats."""
-    return replace(report, notes=[note for note in report.notes if note.topic != "overlay"])
 
 
 def what_if_fields(summary: Summary | None) -> dict[str, object]:

@@ -210,8 +210,7 @@ def claim_and_node(claim: str, node: str) -> str:
 
 def finding_line(row: Row) -> str:
     """Return a finding about the configuration, with its severity, its code and the object it concerns."""
-    place = f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
-    return f"{row.finding.severity} {row.finding.code} ({place}): {row.finding.message}"
+    return f"{row.finding.severity} {row.finding.code} ({row.subject}): {row.finding.message}"
 
 
 def later_expiries(plan: Plan) -> Iterator[str]:

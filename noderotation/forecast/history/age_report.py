@@ -64,7 +64,7 @@ class AgeReport:
     @cached_property
     def verdicts(self) -> Counter[Verdict | None]:
         """The number of nodes with each verdict on their age."""
-        return Counter(_age_verdict(row.age, self.limit) for row in self.rows)
+        return Counter(row.age.verdict(self.limit) for row in self.rows)
 
     @cached_property
     def ended(self) -> Counter[str]:
@@ -205,9 +205,7 @@ def build_age_report(
     # The answer names the last node of an image, so that node has a row even if it precedes the period.
     last = [use.last for use in check.uses] if check and limit is None else []
     ages = [age for age in ever if age.ended_by >= period.since or age in last]
-    verdicts = [
-        _worst(_age_verdict(age, limit), images.verdict(age) if images else None) for age in ages
-    ]
+    verdicts = [_worst(age.verdict(limit), images.verdict(age) if images else None) for age in ages]
     overdue = frozenset(
         age.node.node_claim
         for age, verdict in zip(ages, verdicts, strict=True)
@@ -233,10 +231,6 @@ def build_age_report(
     return AgeReport(
         period, limit, pools, rows, unknowns, notes, incidents, archive.origin, check, forced
     )
-
-
-def _age_verdict(age: NodeAge, limit: timedelta | None) -> Verdict | None:
-    return None if limit is None else age.verdict(limit)
 
 
 def _worst(*verdicts: Verdict | None) -> Verdict | None:

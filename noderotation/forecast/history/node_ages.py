@@ -78,8 +78,10 @@ class NodeAge:
             return "unknown"
         return " to ".join(dict.fromkeys((format_age(self.least), format_age(self.most))))
 
-    def verdict(self, limit: timedelta) -> Verdict:
-        """Return whether the node became older than ``limit``."""
+    def verdict(self, limit: timedelta | None) -> Verdict | None:
+        """Return whether the node became older than ``limit``, or None if there is no limit."""
+        if limit is None:
+            return None
         if self.least is not None and self.least > limit:
             return Verdict.OVER
         return Verdict.WITHIN if self.most is not None and self.most <= limit else Verdict.UNKNOWN

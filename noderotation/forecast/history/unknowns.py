@@ -24,7 +24,7 @@ from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeA
 from noderotation.forecast.history.period import EPOCH, Period, format_age
 from noderotation.forecast.inputs import pools_lacking_claims
 from noderotation.forecast.model.engine.causes import with_period
-from noderotation.forecast.wording import counted
+from noderotation.forecast.wording import counted, named_pools
 
 ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
 MISSING_CLAIMS: Final = "MissingNodeClaims"
@@ -383,6 +383,4 @@ def _longest(gaps: Iterable[PoolGap]) -> timedelta:
 
 
 def _name_pools(gaps: Iterable[PoolGap]) -> str:
-    pools = sorted({gap.pool for gap in gaps})
-    kind = "NodePools" if len(pools) > 1 else "NodePool"
-    return f"{kind} {format_name_list(pools)}"
+    return named_pools((gap.pool for gap in gaps), 5)

@@ -1,5 +1,7 @@
 """Choose the short answer that fits the user's question, and format it as text, Markdown or JSON."""
 
+from dataclasses import replace
+
 from noderotation.console import to_json
 from noderotation.forecast.new_node_notes import NEW_NODES
 from noderotation.forecast.report import Report
@@ -10,7 +12,7 @@ from noderotation.output.json_output import plan_json
 from noderotation.output.layout import GAP, SCREEN, SCREEN_HEIGHT, Block, Screen, screen_lines
 from noderotation.output.markdown import markdown_text
 from noderotation.output.one_screen import fit_to_screen
-from noderotation.output.what_if import Summary, what_if_fields, without_change_notes
+from noderotation.output.what_if import Summary, what_if_fields
 
 
 def render_answer(
@@ -72,7 +74,8 @@ def _blocks(
     whole: Report, report: Report, selection: Selection, *, complete: bool, is_what_if: bool = False
 ) -> list[Block]:
     if is_what_if:
-        report = without_change_notes(report)
+        # The summary of the what-if repeats these notes.
+        report = replace(report, notes=[note for note in report.notes if note.topic != "overlay"])
     if selection.workload is not None:
         return list(workload.one_workload(report, selection, selection.workload, complete=complete))
     if selection.claim is not None:

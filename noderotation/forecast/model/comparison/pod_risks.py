@@ -199,11 +199,6 @@ class PodRisk(NamedTuple):
         return f"{EXPLANATIONS[self.code][1]} {self.further_advice}".rstrip()
 
 
-def advice_for_all(risks: Iterable[PodRisk]) -> str:
-    """Return the advice for risks that have the same code, including what helps only some of their Pods."""
-    return max((risk.advice for risk in risks), key=len)
-
-
 def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[PodRisk]:
     """Return the risks to the Pods of all NodePools, ordered by code and then by Pod."""
     policies = {each.pool.name: each.policy for each in plan.pools}
