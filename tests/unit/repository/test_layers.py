@@ -97,7 +97,7 @@ def copy_of_the_package(folder: Path) -> Path:
             "import structlog",
             [PURE_FORECAST, "The rotation and the drain decide"],
         ),
-        ("hooks/drain/verdict.py", "import hooks.rotation.model.nodes", [LAYERS]),
+        ("hooks/drain/verdict.py", "import hooks.rotation.policy.due", [LAYERS]),
         ("hooks/rotation/reconcile.py", "import hooks.drain.model", [LAYERS]),
         (
             "hooks/rotation/checks/may_start/start.py",

@@ -127,7 +127,7 @@ UNUSABLE: dict[str, Callable[[], str]] = {
     "Export the objects with `kubectl get -o json`": lambda: (
         "a: b\n" * (text_values.MAX_YAML_BYTES // 4)
     ),
-    "Expecting value": lambda: '{"items": [' + " " * text_values.MAX_YAML_BYTES,
+    "so it is cut off": lambda: '{"items": [' + " " * text_values.MAX_YAML_BYTES,
 }
 
 
