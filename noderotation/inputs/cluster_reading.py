@@ -14,7 +14,7 @@ from hooks import names
 from hooks.cluster.resources import UNFINISHED
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
-from hooks.rotation.model.reader import LIST_LIMIT, Reader
+from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.graceful_drain import DrainRules, Protection
@@ -91,6 +91,8 @@ class OnDemandReader:
         """Return what ``question`` would return for the whole cluster. It is called several times."""
         while True:
             members = {each.name: getattr(self.snapshot.fleet, each.name) for each in fields(Fleet)}
+            # The index has the answers of earlier questions, which would hide the look-ups behind them.
+            del members["pod_index"]
             fleet = RecordingFleet(**members, volume_name=self._listing.objects.volume_name)
             result = question(fleet)
             missing = [query for query in fleet.asked if not self._listing.has(query)]
@@ -129,13 +131,6 @@ class RecordingFleet(Fleet):
         self.asked.add(Query("Node", labels=f"{names.NODEPOOL_LABEL}={pool}"))
         self.asked.update(Query("Node", name=c.node_name) for c in claims if c.node_name)
         return super()._labelled_nodes(pool, claims)
-
-    @override
-    def once[*Asked, Answer](
-        self, count: Callable[[Reader, *Asked], Answer], *asked: *Asked
-    ) -> Answer:
-        # A cached answer would hide the reads behind it.
-        return count(self, *asked)
 
     @override
     def claim(self, name: str) -> Claim | None:
