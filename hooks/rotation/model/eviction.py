@@ -13,6 +13,7 @@ from hooks.rotation.model.durations import (
     parse_duration,
 )
 from hooks.rotation.model.pods import Budget, Pod, budgets_selecting
+from hooks.rotation.model.reader import Reader, budgets_of
 
 _MAX_QUOTED_LENGTH: Final = 32
 
@@ -58,6 +59,11 @@ def refusing_budgets(pod: Pod, budgets: Iterable[Budget]) -> list[Budget]:
     if len(matching) > 1:
         return matching
     return [pdb for pdb in matching if refuses_eviction(pdb, pod)]
+
+
+def read_refusals(reader: Reader, pod: Pod) -> list[Budget]:
+    """Read the Pod's PodDisruptionBudgets, and return its :func:`refusing_budgets`."""
+    return refusing_budgets(pod, budgets_of(reader, (pod,)))
 
 
 def refuses_eviction(budget: Budget, pod: Pod) -> bool:

@@ -29,8 +29,3 @@ class UrgentRequest:
     def is_open(self, now: datetime, overtime: timedelta = ZERO) -> bool:
         """Return whether the request applies now. A rotation in progress has an ``overtime``."""
         return self.is_plausible(now) and now < self.until + overtime
-
-
-def open_until(request: UrgentRequest | None, now: datetime) -> datetime | None:
-    """Return when the request ends, or None if it is not open."""
-    return request.until if request is not None and request.is_open(now) else None

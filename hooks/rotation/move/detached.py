@@ -6,9 +6,9 @@ the PodDisruptionBudget release the Deployment's other Pods on the node, one aft
 
 from hooks import names
 from hooks.rotation.health.controllers import read_health, workload_of
+from hooks.rotation.model.eviction import read_refusals
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.move.overlap import is_kept_by_pdb
 from hooks.rotation.move.progress import Progress
 
 
@@ -54,7 +54,7 @@ def _is_spare(reader: Reader, workload: Progress, pod: Pod, old_node: str) -> bo
         return True
     if not workload.record.has_failed:
         # The Pod has to stop before its replacement can work, and only Karpenter may force it.
-        return workload.record.stops_first and is_kept_by_pdb(reader, pod)
+        return workload.record.stops_first and bool(read_refusals(reader, pod))
     # A dead Pod that has been detached stays until the workload is complete without it.
     if pod.node_name != old_node:
         return not workload.missing

@@ -11,9 +11,9 @@ from hooks.rotation.health.recovery import startup_allowance
 from hooks.rotation.health.verdict import MAX_STARTUP, Terms, is_unsteady, time_needed_to_start
 from hooks.rotation.health.versions import version_hash, workload_hash
 from hooks.rotation.health.workload_keys import workload_key
-from hooks.rotation.model.eviction import refusing_budgets
+from hooks.rotation.model.eviction import read_refusals
 from hooks.rotation.model.moves import MovingWorkload, Stake
-from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.reader import Reader, ReadFailure, budgets_of
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.move.movable import movable_pods
@@ -72,7 +72,7 @@ def plan_workloads(
             limit = _limit(record, own, patience, failed)
             versions = _known_versions(reader, workload, members.pods)
             planned.append(replace(record, limit=limit, staying=tuple(staying), versions=versions))
-            if refusing_budgets(pod, budgets_of(reader, (pod,))):
+            if read_refusals(reader, pod):
                 refused.add(record.key)
     planned.sort(key=lambda each: _scout_order(each, is_refused=each.key in refused))
     # A Pod may be stopped first only where others work. Otherwise an early failure disturbs the fewest Pods.
@@ -168,7 +168,7 @@ def budget_against_a_return(reader: Reader, pod: Pod) -> Budget | None:
     for budget in budgets_of(reader, (pod,)):
         # Kubernetes evicts an unready Pod only from a PDB that requires healthy Pods, and has them.
         requires_none = budget.allowed > 0 and not budget.enough_healthy
-        if requires_none and not budget.always_evicts_unhealthy and pdb_selects_pod(budget, pod):
+        if requires_none and not budget.always_evicts_unhealthy:
             return budget
     return None
 

@@ -7,9 +7,9 @@ from typing import Final
 
 from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.durations import format_go_duration
-from hooks.rotation.model.eviction import refusing_budgets
+from hooks.rotation.model.eviction import read_refusals
 from hooks.rotation.model.name_lists import format_name_list
-from hooks.rotation.model.reader import Reader, ReadError, budgets_of
+from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.verdicts import Cause, Sign
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.terms import seconds, time_waited
@@ -96,7 +96,7 @@ def describe_stranded_pod(
 ) -> str:
     """Return sentences with the command for a failed Pod that its PDB keeps from going back, or ""."""
     for pod in (verdict.pod for each in late if each.missing for verdict in each.returnable):
-        budgets = refusing_budgets(pod, budgets_of(reader, (pod,)))
+        budgets = read_refusals(reader, pod)
         if budgets and pod.key not in detachable:
             return (
                 f"PodDisruptionBudget {budgets[0].name} keeps Pod {pod.key} from going back. Delete the"
@@ -130,7 +130,7 @@ def describe_refusal(reader: Reader, workload: Progress, waited: str, kept: Cont
             quote_cause(reader, workload.record.workload, ()) or "Check the Deployment's rollout"
         )
         return f"{refused}. The graceful drain could not start a second Pod. {cause}"
-    budgets = refusing_budgets(pod, budgets_of(reader, (pod,)))
+    budgets = read_refusals(reader, pod)
     if budgets:
         return f"{refused}. PodDisruptionBudget {budgets[0].name} allows no disruption"
     if workload.ready < workload.size:

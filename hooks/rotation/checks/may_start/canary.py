@@ -89,11 +89,6 @@ def plan_verification(
     return record
 
 
-def running_canary(others: Iterable[Lane]) -> str | None:
-    """Return the old NodeClaim's name if another lane rotates or verifies a canary, and otherwise None."""
-    return first_canary(record for lane in others for record in (lane.to_verify, lane.verifying))
-
-
 def first_canary(records: Iterable[VerificationRecord | None]) -> str | None:
     """Return the old NodeClaim's name of the first record that is a canary's, or None."""
     return next((record.claim for record in filter(None, records) if record.canary), None)
