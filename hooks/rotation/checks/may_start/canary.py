@@ -111,18 +111,12 @@ def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
             continue
         # Two lanes can decide in the same sync. The lower lane then goes first, unless the other lane's
         # delete may have happened already.
-        if (
-            not is_decided_canary
-            or lane.number < own.number
-            or _is_taken(reader, lane.record.claim)
-        ):
+        if not is_decided_canary or lane.number < own.number:
+            return lane.record.claim
+        claim = reader.claim(lane.record.claim)
+        if claim is None or claim.state in {ClaimState.MOVING, ClaimState.DRAINING}:
             return lane.record.claim
     return None
-
-
-def _is_taken(reader: Reader, name: str) -> bool:
-    claim = reader.claim(name)
-    return claim is None or claim.state in {ClaimState.MOVING, ClaimState.DRAINING}
 
 
 def canary_message(claim: str) -> str:

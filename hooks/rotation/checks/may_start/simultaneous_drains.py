@@ -15,7 +15,6 @@ from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
-from hooks.rotation.model.records import Workload
 
 HEAD_START: Final = timedelta(seconds=3)
 MAX_WAIT: Final = timedelta(seconds=15)
@@ -44,11 +43,10 @@ def _end_of_own_head_start(rotation: Running, now: datetime) -> datetime:
         return min(max((claim.move.started, *turns)), now) + SHORT_RESYNC_DELAY + HEAD_START
     if claim.state is not ClaimState.DRAINING:
         return ALWAYS
-    if not any(map(_is_recreated_late, rotation.lane.record.workloads)):
-        return ALWAYS
-    # The request can show the state before it shows the deletion.
-    return min(claim.drain_start(now), now) + HEAD_START
-
-
-def _is_recreated_late(workload: Workload) -> bool:
-    return workload.kind == "StatefulSet" or (workload.kind == "Deployment" and workload.ready == 1)
+    for workload in rotation.lane.record.workloads:
+        if workload.kind == "StatefulSet" or (
+            workload.kind == "Deployment" and workload.ready == 1
+        ):
+            # The request can show the state before it shows the deletion.
+            return min(claim.drain_start(now), now) + HEAD_START
+    return ALWAYS
