@@ -81,7 +81,8 @@ def nodes_to_avoid(
     # An evicted Pod no longer shows on which Node it has failed.
     closed += move.closed
     hosts = (verdict.pod.node_name for each in returning for verdict in failed_pods(each))
-    closed += (name for name in hosts if _is_in_a_nodepool(reader, name))
+    # Only the sync of its NodePool would reopen a Node after a crash.
+    closed += (name for name in hosts if names.NODEPOOL_LABEL in node_or_blank(reader, name).labels)
     # Karpenter launches a later node for a Pod that has found no room. Closing it would cause the next one.
     failed_at = max(each.record.failed_at or now for each in returning)
     existing = (claim for claim in claims if not claim.deleting and claim.created <= failed_at)
@@ -97,16 +98,6 @@ def nodes_to_avoid(
         closed += (c.node_name for c in newest_first if not (others_may_have_it and c.move))
     others = [name for name in dict.fromkeys(closed) if name and name != old.node_name]
     return tuple(others[:MAX_CLOSED_NODES])
-
-
-def awaits_another_return(reader: Reader, old: Claim) -> bool:
-    """Return whether another move has closed the old node, so that its Pods cannot come here instead."""
-    return node_or_blank(reader, old.node_name).closed_for not in {None, old.name}
-
-
-def _is_in_a_nodepool(reader: Reader, name: str) -> bool:
-    # Only the sync of its NodePool would reopen the Node after a crash.
-    return names.NODEPOOL_LABEL in node_or_blank(reader, name).labels
 
 
 def _may_fail_on_old_node(workload: Progress, safety: Safety, now: datetime) -> bool:

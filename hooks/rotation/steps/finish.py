@@ -29,23 +29,20 @@ from hooks.rotation.steps.protect import record_successor, unprotect
 
 def stand_down(view: View) -> Decision:
     """Undo the rotation's changes to Nodes, such as the cordon, because the NodePool is being deleted."""
-    anchor = view.lane.anchor
-    writes = (*_abandon_move(view), *unprotect(view))
-    # No rotation starts and no NodeClaim is deleted in a NodePool that is being deleted.
-    return Decision(Step.STAND_DOWN, Reason.POOL_DELETING, claim=anchor, writes=writes)
-
-
-def _abandon_move(view: View) -> tuple[Write, ...]:
-    """Return the writes that undo a move's restarts, because no later sync may come to do that."""
     claim = view.claim
-    if not remains(claim) or not claim.has_begun_move:
-        return ()
-    rotation = Rotation(view, claim)
-    return (
-        rotation.claim_precondition(),
-        UndoRestarts(claim.node_name, view.now),
-        rotation.patch(record_attempt_end(None, view.now)),
-    )
+    writes: tuple[Write, ...] = ()
+    # No later sync may come to undo a move's restarts.
+    if remains(claim) and claim.has_begun_move:
+        rotation = Rotation(view, claim)
+        end_attempt = rotation.patch(record_attempt_end(None, view.now))
+        writes = (
+            rotation.claim_precondition(),
+            UndoRestarts(claim.node_name, view.now),
+            end_attempt,
+        )
+    writes += unprotect(view)
+    # No rotation starts and no NodeClaim is deleted in a NodePool that is being deleted.
+    return Decision(Step.STAND_DOWN, Reason.POOL_DELETING, claim=view.lane.anchor, writes=writes)
 
 
 def completed(view: View) -> Decision:
@@ -54,7 +51,12 @@ def completed(view: View) -> Decision:
     if changed is not None:
         return view.stop(changed)
     announce = events.completed_event(view)
-    report = LogLine("rotation complete", _duration_fields(view, announce), once=announce.name)
+    fields: list[tuple[str, LogValue]] = [("mode", view.lane.mode.value)]
+    fields += [(phase, format_go_duration(span)) for phase, span in announce.durations]
+    if events.DRAIN in dict(announce.durations):
+        total = sum((span for _, span in announce.durations), ZERO)
+        fields.append(("total", format_go_duration(total)))
+    report = LogLine("rotation complete", tuple(fields), once=announce.name)
     policy = view.governance.policy
     # The successor stays protected during the verification. Its markers are removed as orphans afterwards.
     kept = view.lane.record.successor if policy else None
@@ -208,12 +210,3 @@ def _fallback_events(view: View) -> tuple[EmitEvent, ...]:
     recent = view.now - lane.draining_at <= events.EVENT_REPEAT_PERIOD
     fallback = lane.mode is not Mode.SURGE and lane.anchor_uid is not None
     return (events.deleted_without_successor_event(view),) if fallback and recent else ()
-
-
-def _duration_fields(view: View, announce: EmitEvent) -> tuple[tuple[str, LogValue], ...]:
-    fields: list[tuple[str, LogValue]] = [("mode", view.lane.mode.value)]
-    fields += [(phase, format_go_duration(span)) for phase, span in announce.durations]
-    if events.DRAIN in dict(announce.durations):
-        total = sum((span for _, span in announce.durations), ZERO)
-        fields.append(("total", format_go_duration(total)))
-    return tuple(fields)

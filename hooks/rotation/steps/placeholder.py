@@ -78,7 +78,8 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
     is_relaxed = rotation.claim.spread_relaxed and waits_for_spread(pod)
     if is_relaxed or is_for_another_round_size(rotation, pod):
         return DesiredPlaceholder(None, Reason.SURGE_PENDING)
-    reason = Reason.SURGE_UNSCHEDULABLE if _is_unschedulable(pod) else Reason.SURGE_PENDING
+    is_unschedulable = any(each[:2] == ("PodScheduled", "False") for each in pod.conditions)
+    reason = Reason.SURGE_UNSCHEDULABLE if is_unschedulable else Reason.SURGE_PENDING
     return DesiredPlaceholder(rotation.view.kept_placeholder, reason)
 
 
@@ -106,14 +107,6 @@ def record_larger_node(rotation: GovernedRotation) -> Changes:
 
 def _is_launched(rotation: GovernedRotation, pod: Pod) -> bool:
     return is_node_launched_for(pod, rotation.view.obs, rotation.reader, rotation.claim)
-
-
-def _attempt_may_enlarge(rotation: GovernedRotation, claim: Claim) -> bool:
-    """Return whether this is the first attempt, or a second one that leaves time for a third."""
-    # Larger nodes may launch and never work, which must not make the old node expire.
-    if claim.failed_attempts != 1:
-        return claim.failed_attempts == 0
-    return _has_time_for_another_attempt(rotation, claim)
 
 
 def _has_time_for_another_attempt(rotation: GovernedRotation, claim: Claim) -> bool:
@@ -165,10 +158,6 @@ def _rejection_since(rotation: GovernedRotation, requested_at: datetime) -> str:
             since = requested_at.replace(microsecond=0)
             return rotation.reader.briefly().placeholder_rejection(rotation.pool.uid, since)
     return ""
-
-
-def _is_unschedulable(pod: Pod) -> bool:
-    return any(kind == "PodScheduled" and status == "False" for kind, status, _ in pod.conditions)
 
 
 def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredPlaceholder:
@@ -239,16 +228,18 @@ def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> Placeholde
     rejected = rotation.rejected_nodes
     new = rotation.were_launched(rejected)
     expiring_hosts = near_deadline_hosts(rotation.planning, claim.name)
+    has_time = _has_time_for_another_attempt(rotation, claim)
+    # Larger nodes may launch and never work, which must not make the old node expire.
+    attempt_may_enlarge = has_time if claim.failed_attempts == 1 else claim.failed_attempts == 0
     return PlaceholderContext(
         (claim.hostname, *expiring_hosts),
         rotation.reader.daemon_sets(),
         frozenset(node.avoided for node in rejected if node.avoided),
         rejected_new_nodes=tuple(new),
         shares_nodes=any(is_marked_by_another_pool(view.pool, node) for node in view.obs.nodes),
-        may_enlarge=claim.larger_node != LargerNode.UNAVAILABLE
-        and _attempt_may_enlarge(rotation, claim),
+        may_enlarge=claim.larger_node != LargerNode.UNAVAILABLE and attempt_may_enlarge,
         # A new node may start and never work, so the last attempt takes any node that has room.
-        keeps_spread=not claim.spread_relaxed and _has_time_for_another_attempt(rotation, claim),
+        keeps_spread=not claim.spread_relaxed and has_time,
     )
 
 

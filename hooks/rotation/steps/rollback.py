@@ -125,7 +125,13 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         )
         return postpone_attempt(rotation, reason, text.rstrip())
     if reason in _CANCELLATIONS:
-        text = _explain_cancellation(reason, claim)
+        text = _CANCELLATIONS[reason]
+        if reason is Reason.NO_LONGER_DUE and claim.drifted:
+            text = (
+                "The rotation was rolled back, because noderotation has stopped rotating the NodePool's"
+                " Drifted nodes. Either the NodePool has a drift loop, or its policy no longer has"
+                " rotateDrifted"
+            )
         return postpone_attempt(rotation, reason, text, needs_successor=False)
     return _end_attempt(rotation, reason)
 
@@ -153,16 +159,6 @@ def _end_attempt(rotation: GovernedRotation, reason: Reason) -> Decision:
     cause = _cause_of_timeout(rotation)
     text = _explain_timeout(rotation, cause)
     return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup, cause=cause)
-
-
-def _explain_cancellation(reason: Reason, claim: Claim) -> str:
-    if reason is Reason.NO_LONGER_DUE and claim.drifted:
-        return (
-            "The rotation was rolled back, because noderotation has stopped rotating the NodePool's"
-            " Drifted nodes. Either the NodePool has a drift loop, or its policy no longer has"
-            " rotateDrifted"
-        )
-    return _CANCELLATIONS[reason]
 
 
 def abort_fallback(rotation: GovernedRotation) -> Decision:
@@ -241,7 +237,10 @@ def fail_attempt(
         names.RETRY_COUNT: str(retry_count),
         names.FAILURE_CAUSE: cause or None,
     }
-    if not _failed_for_capacity(rotation):
+    # Capacity was not the cause if the user aborted the attempt, if the placeholder Pod got a Node, or if
+    # the API server rejected the Pod. A pre-pull begins only after the placeholder Pod got a Node.
+    got_node = claim.surge_claim or rotation.failed_pull
+    if rotation.aborted or got_node or was_placeholder_rejected(rotation):
         changes[names.OTHER_FAILURES] = str(min(claim.other_failures + 1, retry_count))
     # An interruption says nothing about the next attempt, and the next window may be too late for maxAge.
     if claim.has_moved_pods and reason is not Reason.HOST_LEAVING:
@@ -385,7 +384,9 @@ def _explain_timeout(rotation: GovernedRotation, cause: str) -> str:
         )
     waited = f"within {format_go_duration(rotation.policy.ready_timeout)} (surge.readyTimeout)"
     later = "The old node keeps running, and noderotation will try again later"
-    if _placeholder_never_created(rotation):
+    is_missing = rotation.view.obs.none_missing_at is not None and rotation.view.pod is None
+    is_overdue = is_missing and rotation.now > placeholder_creation_deadline(rotation)
+    if is_overdue or placeholder_rejection(rotation):
         return (
             "The placeholder Pod that makes Karpenter provision the successor could not be "
             f"created {waited}. {later}. {advise_on_rejection(placeholder_rejection(rotation))}"
@@ -419,21 +420,6 @@ def _pause_during_attempt(rotation: GovernedRotation) -> Reason | None:
         return None
     # The NodeClaim does not record which of the two it was.
     return Reason.ON_HOLD if rotation.policy.safety.hold_while else Reason.FROZEN
-
-
-def _failed_for_capacity(rotation: GovernedRotation) -> bool:
-    """Return whether the rotation attempt failed because no Node was available for the placeholder Pod."""
-    # Capacity was not the cause if the user aborted the attempt, if the placeholder Pod got a Node, or if
-    # the API server rejected the Pod. A pre-pull begins only after the placeholder Pod got a Node.
-    got_node = rotation.claim.surge_claim or rotation.failed_pull
-    return not (rotation.aborted or got_node or was_placeholder_rejected(rotation))
-
-
-def _placeholder_never_created(rotation: GovernedRotation) -> bool:
-    """Return whether the placeholder Pod was rejected, or is missing for longer than its creation takes."""
-    remembered = rotation.view.obs.none_missing_at is not None and rotation.view.pod is None
-    overdue = remembered and rotation.now > placeholder_creation_deadline(rotation)
-    return overdue or bool(placeholder_rejection(rotation))
 
 
 def _failure_line(
