@@ -195,7 +195,9 @@ def is_progressing(
     if not all(pod.is_newer(recently) for pod in unready):
         return False
     if workload.finite:
-        return not _has_only_failed(reader, record, workload)
+        # A Job is stuck if its Pods have failed on the successor, and none has succeeded there.
+        phases = {pod.phase for pod in members_on(reader, workload, record.successor)}
+        return "Failed" not in phases or "Succeeded" in phases
     drained = record.finished
     working = {version_of(pod) for pod in pods if pod.ready and pod.is_newer(drained)} - {None}
     return bool(unready) and all(version_of(pod) in working for pod in unready)
@@ -210,12 +212,6 @@ def is_stuck(
         return not any(pod.is_newer(since) for pod in unready)
     # A Pod that is only missing may have left the old node a moment ago.
     return bool(quote_cause(reader, workload, ()))
-
-
-def _has_only_failed(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
-    """Return whether Pods of a Job have failed on the successor, and none has succeeded there."""
-    phases = {pod.phase for pod in members_on(reader, workload, record.successor)}
-    return "Failed" in phases and "Succeeded" not in phases
 
 
 def lags_during_drain(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:

@@ -68,10 +68,9 @@ def plan_workloads(
             staying = (
                 each.name for each in movable_pods(neighbours, now) if each.key not in moving
             )
-            record = _record_of(reader, counted, own, new_image, patience, now)
-            limit = _limit(record, own, patience, failed)
+            record = _record_of(reader, counted, own, new_image, patience, failed, now)
             versions = _known_versions(reader, workload, members.pods)
-            planned.append(replace(record, limit=limit, staying=tuple(staying), versions=versions))
+            planned.append(replace(record, staying=tuple(staying), versions=versions))
             if read_refusals(reader, pod):
                 refused.add(record.key)
     planned.sort(key=lambda each: _scout_order(each, is_refused=each.key in refused))
@@ -133,6 +132,7 @@ def _record_of(
     pods: Sequence[Pod],
     new_image: str | None,
     patience: timedelta,
+    failed: Container[str],
     now: datetime,
 ) -> MovingWorkload:
     key = workload_key(pods[0])
@@ -141,14 +141,23 @@ def _record_of(
     is_slow_anywhere = tried_on is not None and (
         workload.ready > 1 or new_image in {None, tried_on}
     )
+    stake = Stake.NO_WAY_BACK if is_slow_anywhere else _stake_of(reader, workload, pods[0])
+    is_outage = stake >= Stake.OUTAGE
+    # One failed probe long ago looks like a slow start, and must not prolong an outage.
+    believed = 2 * patience if is_outage else MAX_STARTUP
+    took = max(time_needed_to_start(pod, believed) for pod in pods)
+    limit = max(patience, 2 * took)
+    # The earlier failure may only have been a slow start.
+    if key in failed and not is_outage:
+        limit *= 2
     return MovingWorkload(
         workload,
         key,
         pods=len(pods),
         left=len(pods),
-        limit=0,
+        limit=int(limit.total_seconds()),
         grace=int(max(pod.grace for pod in pods).total_seconds()),
-        stake=Stake.NO_WAY_BACK if is_slow_anywhere else _stake_of(reader, workload, pods[0]),
+        stake=stake,
         was_unsteady=any(is_unsteady(pod, now, patience, _CRASHES_BEFORE_A_MOVE) for pod in pods),
         is_slow_anywhere=is_slow_anywhere,
     )
@@ -171,24 +180,6 @@ def budget_against_a_return(reader: Reader, pod: Pod) -> Budget | None:
         if requires_none and not budget.always_evicts_unhealthy:
             return budget
     return None
-
-
-def _limit(
-    record: MovingWorkload,
-    pods: Sequence[Pod],
-    patience: timedelta,
-    failed: Container[str],
-) -> int:
-    """Return the seconds that a replacement gets in any case, if it reports no error."""
-    is_outage = record.stake >= Stake.OUTAGE
-    # One failed probe long ago looks like a slow start, and must not prolong an outage.
-    believed = 2 * patience if is_outage else MAX_STARTUP
-    took = max(time_needed_to_start(pod, believed) for pod in pods)
-    limit = max(patience, 2 * took)
-    # The earlier failure may only have been a slow start.
-    if record.key in failed and not is_outage:
-        limit *= 2
-    return int(limit.total_seconds())
 
 
 def _scout_order(

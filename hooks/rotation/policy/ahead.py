@@ -59,10 +59,6 @@ class Ahead:
         """Return the next time at which a NodeClaim becomes due early, or None if none will."""
         return min((at for at in self.times.values() if at > now), default=None)
 
-    def starting_by(self, at: datetime) -> frozenset[str]:
-        """Return the names of the NodeClaims whose early rotation is expected to start by ``at``."""
-        return frozenset(name for name, start in self.starts.items() if start <= at)
-
 
 NOTHING_AHEAD: Final = Ahead()
 

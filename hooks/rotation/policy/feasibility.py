@@ -211,7 +211,10 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     lifetime = schedule.expire_after
     age = schedule.age_threshold
     chances = schedule.chances
-    if policy.by_calendar and policy.chances == 1 and _should_have_second_chance(schedule):
+    # A node that misses its window before maxAge already has another one. With fewer windows, a second
+    # chance is impossible, or replaces each node in its first window.
+    has_spare = not schedule.windows_in_reserve and schedule.windows_in_life > _RECOMMENDED_CHANCES
+    if policy.by_calendar and policy.chances == 1 and has_spare:
         yield _ONE_CHANCE
     if policy.by_calendar and lifetime is not None and schedule.windows_in_life < policy.chances:
         needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
@@ -238,14 +241,6 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
             "windows that minRotationChances requires. "
             + _lower_age_advice(schedule, lifetime, policy.chances),
         )
-
-
-def _should_have_second_chance(schedule: Schedule) -> bool:
-    # A node that misses its window before maxAge already has another one.
-    if schedule.windows_in_reserve:
-        return False
-    # With fewer windows, a second chance is impossible, or replaces each node in its first window.
-    return schedule.windows_in_life > _RECOMMENDED_CHANCES
 
 
 def low_age_threshold_warning(

@@ -17,7 +17,7 @@ from typing import Final
 
 from hooks.rotation.model.durations import NEVER, SECOND, ZERO, add_clamped
 from hooks.rotation.model.policy import Window
-from hooks.rotation.policy.zones import load_zone, to_utc_earliest, to_utc_latest
+from hooks.rotation.policy.zones import load_zone, to_utc
 
 type Windows = tuple[Window, ...]
 
@@ -220,8 +220,7 @@ def _occurrence_on_day(window: Window, ordinal: int) -> Occurrence:
     start = timedelta(minutes=window.start)
     end = timedelta(minutes=end_minute)
     midnight = datetime.fromordinal(ordinal)
-    opens = to_utc_earliest(local_zone, midnight + start).replace(tzinfo=UTC)
-    closes = to_utc_latest(local_zone, midnight + end).replace(tzinfo=UTC)
+    opens, closes = to_utc(local_zone, midnight + start, midnight + end)
     # The hour skipped for daylight saving time can contain the whole window. Keep the window's normal
     # length in that case, so that a weekly window does not miss a week.
     return Occurrence(opens, closes if closes > opens else opens + (end - start))

@@ -5,12 +5,14 @@ zone database cannot change when a maintenance window opens.
 """
 
 import re
-from datetime import datetime, timedelta
+from datetime import UTC, datetime
 from functools import lru_cache
 from importlib.resources import files
 from types import MappingProxyType
 from typing import Final
 from zoneinfo import ZoneInfo
+
+from hooks.rotation.model.durations import ZERO
 
 _TZDATA_PACKAGE: Final = "tzdata"
 _PSEUDO_ZONES: Final = frozenset({"Factory"})
@@ -63,29 +65,19 @@ def fixed_offset_hint(name: str) -> str:
     return ""
 
 
-def to_utc_earliest(local_zone: ZoneInfo, local: datetime) -> datetime:
-    """Convert a local time to UTC, choosing the earlier instant if a clock change repeats that time.
+def to_utc(local_zone: ZoneInfo, opens: datetime, closes: datetime) -> tuple[datetime, datetime]:
+    """Convert a period's local times to UTC. If a clock change repeats a time, the period is the longer one.
 
-    The argument and the result are naive datetimes.
+    The arguments are naive datetimes, which halve the cost of computing a year of maintenance windows.
     """
     # A time that daylight saving time skips moves forward by the length of the gap, because the offset
-    # from before the change is applied. Naive datetimes halve the cost of computing a year of maintenance
-    # windows.
-    return local - _offset(local_zone, local)
-
-
-def to_utc_latest(local_zone: ZoneInfo, local: datetime) -> datetime:
-    """Convert a local time to UTC, choosing the later instant if a clock change repeats that time.
-
-    The argument and the result are naive datetimes.
-    """
+    # from before the change is applied.
+    start = opens - (local_zone.utcoffset(opens) or ZERO)
     # For a skipped time, fold=1 alone would move the result backward. The smaller offset gives the
     # later instant, which is correct for both skipped and repeated times.
-    return local - min(_offset(local_zone, local), _offset(local_zone, local.replace(fold=1)))
-
-
-def _offset(local_zone: ZoneInfo, local: datetime) -> timedelta:
-    return local_zone.utcoffset(local) or timedelta(0)
+    repeated = closes.replace(fold=1)
+    end = closes - min(local_zone.utcoffset(closes) or ZERO, local_zone.utcoffset(repeated) or ZERO)
+    return start.replace(tzinfo=UTC), end.replace(tzinfo=UTC)
 
 
 @lru_cache(maxsize=1)
