@@ -14,6 +14,7 @@ there are enough. :mod:`hooks.rotation.trust.trial` chooses the nodes, and store
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cached_property
 from itertools import chain
 from typing import Final
 
@@ -130,7 +131,7 @@ def steady_pods(pods: Iterable[Pod], now: datetime, timeout: timedelta) -> list[
     return [pod for pod in services if not is_unsteady(pod, now, timeout, FIRST_HOUR)]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Hearing:
     """Examines the Pods on some nodes of a trial. It reads more than their lists only if a Pod fails."""
 
@@ -219,14 +220,19 @@ class Hearing:
         drained = self._broken_by(workload) if rotation is None else rotation.claim
         return FailingPod(verdict, workload, works_on_old_node, rotation, drained)
 
-    def _has_worked_before(self, pod: Pod, workload: Workload) -> bool:
-        """Return whether the Pod's version was healthy on an old node that it has left since."""
+    @cached_property
+    def _seen_healthy(self) -> set[str]:
+        """The hashes of the versions and the workloads that have been healthy on old nodes."""
         # A Pod can have come from the old node of another NodePool.
         trials = (self.trial, *filter(None, (pool.trial for pool in self.reader.pools())))
         records: tuple[Trial | VerificationRecord, ...] = (*trials, *self.rotations)
         versions = ",".join(each.versions for each in records)
         moved = chain.from_iterable(each.workloads for each in self.rotations)
-        known = {*versions.split(","), *map(workload_hash, moved)}
+        return {*versions.split(","), *map(workload_hash, moved)}
+
+    def _has_worked_before(self, pod: Pod, workload: Workload) -> bool:
+        """Return whether the Pod's version was healthy on an old node that it has left since."""
+        known = self._seen_healthy
         # The graceful drain moves a Ready Pod with a restart, which changes the template but not the version.
         # A later release inherits the restart's annotation, but its Pods are created later.
         earliest = max(self.trial.since, add_clamped(pod.created, -_TIME_TO_RESTART))
