@@ -51,6 +51,11 @@ class Members(NamedTuple):
     detached: Sequence[Pod] = ()
     """The Pods that have been taken out of their ReplicaSet, which ``pods`` leaves out too."""
 
+    def surely_ready_elsewhere(self, now: datetime) -> int:
+        """Return ``ready_elsewhere`` without the Pods whose eviction the controller may not have counted."""
+        uncounted = sum(now - (pod.ends_by - pod.grace) < POLL_DELAY for pod in self.leaving)
+        return max(self.ready_elsewhere - uncounted, 0)
+
 
 @dataclass(frozen=True, slots=True)
 class Progress:
@@ -243,9 +248,7 @@ def _read_workload(
     if seconds(record.grace) > timeout:
         record = _with_time_to_stop(reader, record, old_node, now)
     replacements = [judge_replacement(pod, move, record, timeout, now) for pod in new]
-    # The controller's status may not have counted the latest evictions yet.
-    uncounted = sum(now - (pod.ends_by - pod.grace) < POLL_DELAY for pod in members.leaving)
-    ready = max(members.ready_elsewhere - uncounted, 0) + sum(e.is_healthy for e in replacements)
+    ready = members.surely_ready_elsewhere(now) + sum(each.is_healthy for each in replacements)
     unready = [pod for pod in others if not is_counted(pod, old_node, Terms(timeout), now)]
     ready += len(others) - len(unready)
     of_other_moves: list[Pod] = []
