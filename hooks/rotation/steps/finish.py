@@ -24,7 +24,7 @@ from hooks.rotation.state.annotations import (
     record_attempt_end,
     record_rotation_success,
 )
-from hooks.rotation.steps.protect import record_successor, unprotect
+from hooks.rotation.steps.protect import record_successor, release, unprotect
 
 
 def stand_down(view: View) -> Decision:
@@ -100,12 +100,7 @@ def deleted_by_others(rotation: Rotation) -> Decision:
         Reason.ROTATION_EXPIRED,
         claim=rotation.claim.name,
         # Create the Event before marking the NodeClaim, so that a crash in between cannot lose the Event.
-        writes=(
-            rotation.claim_precondition(),
-            *unprotect(rotation.view),
-            announce,
-            end_attempt,
-        ),
+        writes=(*release(rotation), announce, end_attempt),
         annotations=clear_rotation(rotation.lane),
         reports=(LogLine("rotation expired", once=announce.name, warning=True),),
     )
@@ -160,7 +155,7 @@ def governance_lost(rotation: Rotation) -> Decision:
     in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
     needs_reset = in_flight or claim.has_begun_move or (claim.state is None and has_leftovers)
     reason = NOT_GOVERNED[view.governance.kind]
-    writes = (rotation.claim_precondition(), *undo, *cleanup, *unprotect(view))
+    writes = release(rotation, (*undo, *cleanup))
     report = LogLine("governance lost", (("why", reason.value),), on_change=True, warning=True)
     # Create the Event first, because the patch removes the timestamp that the Event's name is based on.
     if event := events.governance_lost_event(view, claim, reason):

@@ -86,10 +86,10 @@ def end_move(rotation: GovernedRotation) -> Decision:
     if reason is Reason.MOVE_RETURNED:
         # The NodeClaim gets no back-off, because the NodePool's `returns` decides when it is retried.
         end_attempt = rotation.patch(record_attempt_end(None, rotation.now))
-        release = (*cleanup, *unprotect(rotation.view), end_attempt)
+        undoing = (*cleanup, *unprotect(rotation.view), end_attempt)
         cleared = clear_rotation(rotation.lane)
         ending = Decision(
-            Step.END_MOVE, reason, claim=claim.name, writes=release, annotations=cleared
+            Step.END_MOVE, reason, claim=claim.name, writes=undoing, annotations=cleared
         )
     elif reason in NOT_FAILURES:
         ending = postpone_attempt(rotation, reason, text, needs_successor=False)

@@ -49,6 +49,11 @@ def unprotect(view: View) -> tuple[UnprotectNode, ...]:
     )
 
 
+def release(rotation: Rotation, cleanup: tuple[Write, ...] = ()) -> tuple[Write, ...]:
+    """Return the writes that check that the request is current, do ``cleanup``, and unprotect the Nodes."""
+    return (rotation.claim_precondition(), *cleanup, *unprotect(rotation.view))
+
+
 def protect(
     rotation: Rotation, node: str, *, cordon: bool = False, avoid: str | None = None
 ) -> tuple[Write, ...]:

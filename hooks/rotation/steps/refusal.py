@@ -39,7 +39,7 @@ from hooks.rotation.model.writes import (
 from hooks.rotation.reports.events import event_about, event_name, with_period
 from hooks.rotation.selection.closing_checks import cache_key
 from hooks.rotation.state.annotations import clear_rotation, with_lane_keys
-from hooks.rotation.steps.protect import unprotect
+from hooks.rotation.steps.protect import release
 
 _ESSENTIAL_STEPS: Final = ADVANCING_STEPS | {Step.STEP_BACK}
 """The steps whose writes must succeed for a rotation to continue."""
@@ -130,7 +130,7 @@ def _end_rotation(view: View) -> Decision:
     ended = clear_rotation(lane) | {names.LAST_FAILURE_AT: format_timestamp(view.now)}
     return replace(
         stopped,
-        writes=(Rotation(view, claim).claim_precondition(), *unprotect(view)),
+        writes=release(Rotation(view, claim)),
         annotations=with_lane_keys(lane, ended),
         placeholder=None,
         pre_pull_pod=None,

@@ -34,7 +34,7 @@ from hooks.rotation.steps.placeholder import (
     placeholder_rejection,
     was_placeholder_rejected,
 )
-from hooks.rotation.steps.protect import record_freeze, record_successor, unprotect
+from hooks.rotation.steps.protect import record_freeze, record_successor, release
 from hooks.rotation.steps.surge import candidate_selected_line
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 
@@ -99,7 +99,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         change = record_successor(rotation) if claim.surge_claim is None else {}
         change |= record_freeze(rotation)
         if reason is Reason.ROTATION_FAILED:
-            change |= _record_wait(rotation) or _record_cause(rotation)
+            change |= _record_timeout(rotation)
         return Decision(
             Step.ROLL_BACK,
             Reason.WITHDRAWING,
@@ -208,7 +208,7 @@ def rest(rotation: GovernedRotation) -> Decision:
         Step.REST,
         blocker.reason,
         claim=claim.name,
-        writes=(rotation.claim_precondition(), *unprotect(rotation.view), *unreported[:1]),
+        writes=(*release(rotation), *unreported[:1]),
         annotations=annotations,
         reports=unreported[1:],
     )
@@ -254,13 +254,7 @@ def fail_attempt(
         step,
         reason,
         claim=claim.name,
-        writes=(
-            rotation.claim_precondition(),
-            *cleanup,
-            *unprotect(rotation.view),
-            rotation.patch(changes),
-            event,
-        ),
+        writes=(*release(rotation, cleanup), rotation.patch(changes), event),
         annotations=clear_rotation(rotation.lane) | failed_at | _verify_departures(rotation),
         reports=(_failure_line(rotation, event, text, retry_count, rotation.now),),
     )
@@ -305,13 +299,7 @@ def postpone_attempt(
         Step.ROLL_BACK,
         reason,
         claim=claim.name,
-        writes=(
-            rotation.claim_precondition(),
-            *cleanup,
-            *unprotect(rotation.view),
-            event,
-            end_attempt,
-        ),
+        writes=(*release(rotation, cleanup), event, end_attempt),
         annotations=clear_rotation(rotation.lane) | _verify_departures(rotation),
         reports=(LogLine("attempt postponed", (("why", text),), once=event.name),),
     )
@@ -332,17 +320,12 @@ def _verify_departures(rotation: GovernedRotation) -> Changes:
     return {}
 
 
-def _record_wait(rotation: GovernedRotation) -> Changes:
-    """Return the annotation that records that the successor is not to blame for the timeout, if it is not."""
-    # The cause of the wait may be gone by the next sync, which then could not tell it from a failure.
-    objection = rotation.objection
-    if objection is None or objection != _reason_to_wait(rotation):
-        return {}
-    return {names.WAITED_ATTEMPT: format_timestamp(rotation.began)}
-
-
-def _record_cause(rotation: GovernedRotation) -> Changes:
+def _record_timeout(rotation: GovernedRotation) -> Changes:
     """Return the annotation that keeps the cause of a timeout, which may go with the placeholder Pod."""
+    objection = rotation.objection
+    # The successor is not to blame. The next sync may no longer be able to tell such a wait from a failure.
+    if objection is not None and objection == _reason_to_wait(rotation):
+        return {names.WAITED_ATTEMPT: format_timestamp(rotation.began)}
     cause = _cause_of_timeout(rotation)
     return {} if cause == rotation.claim.failure_cause else {names.FAILURE_CAUSE: cause}
 
