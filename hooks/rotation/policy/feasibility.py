@@ -35,7 +35,22 @@ _RESOURCES_OF_EVERY_NODE: Final = frozenset({"cpu", "memory"})
 
 def fatal_findings_of_policy(policy: Policy) -> Iterator[Finding]:
     """Yield an error for each setting that keeps the RotationPolicy from rotating nodes in any NodePool."""
-    yield from _check_windows_open(policy)
+    without_days = [index for index, window in enumerate(policy.windows) if not window.days]
+    field = "spec.maintenanceWindows" + (f"[{without_days[0]}].days" if without_days else "")
+    if len(without_days) == len(policy.windows):
+        yield fatal(
+            Code.NO_WINDOWS,
+            "The maintenance windows never open. Add an entry with at least one day to "
+            "maintenanceWindows.",
+            field,
+        )
+    elif without_days:
+        yield fatal(
+            Code.NO_WINDOWS,
+            f"{field} is empty, so that window never opens. List at least one day, for example "
+            "[Tue, Thu].",
+            field,
+        )
     if policy.chances < 1:
         yield fatal(
             Code.K_BELOW_ONE,
@@ -50,25 +65,6 @@ def fatal_findings_of_policy(policy: Policy) -> Iterator[Finding]:
             "than zero. Set ageThreshold to a positive duration, or remove it.",
             "spec.ageThreshold",
         )
-
-
-def _check_windows_open(policy: Policy) -> Iterator[Finding]:
-    """Yield a fatal error if the policy has no maintenance windows, or has a window with no weekdays."""
-    without_days = [index for index, window in enumerate(policy.windows) if not window.days]
-    if policy.windows and not without_days:
-        return
-    field = "spec.maintenanceWindows" + (f"[{without_days[0]}].days" if without_days else "")
-    if len(without_days) == len(policy.windows):
-        text = (
-            "The maintenance windows never open. Add an entry with at least one day to "
-            "maintenanceWindows."
-        )
-    else:
-        text = (
-            f"{field} is empty, so that window never opens. List at least one day, for example "
-            "[Tue, Thu]."
-        )
-    yield fatal(Code.NO_WINDOWS, text, field)
 
 
 def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> Iterator[Finding]:

@@ -34,10 +34,19 @@ def throughput_findings(
 
     Call this only if the settings of the NodePool and its policy have no fatal error.
     """
+    schedule = timetable.schedule
     yield from _check_average_rate(timetable, claims)
     if claims:
-        yield from _check_burst(backlog(), timetable.schedule)
-    yield from _check_window_gap(timetable.schedule)
+        yield from _check_burst(backlog(), schedule)
+    if not schedule.continuous and schedule.start_interval > schedule.gap:
+        yield warning(
+            Code.ROTATION_SPANS_NEXT_WINDOW,
+            f"Two maintenance windows are only {format_human_duration(schedule.gap)} apart, but a "
+            "rotation and the pause after it (cooldownAfter) take about "
+            f"{format_human_duration(schedule.start_interval)}. A rotation that starts late in the "
+            "first window runs into the second, which may then fit fewer than its usual "
+            f"{schedule.capacity} rotation(s). Leave more time between the windows, or merge them.",
+        )
 
 
 def _check_average_rate(timetable: Timetable, claims: tuple[Claim, ...]) -> Iterator[Finding]:
@@ -150,20 +159,6 @@ def _describe_full_windows(
     if not policy.rotate_ahead:
         text += " You can also rotate some nodes earlier with `noderotation rotate`."
     return text
-
-
-def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
-    """Yield a warning if a rotation started late in one maintenance window would run into the next window."""
-    if schedule.continuous or schedule.start_interval <= schedule.gap:
-        return
-    yield warning(
-        Code.ROTATION_SPANS_NEXT_WINDOW,
-        f"Two maintenance windows are only {format_human_duration(schedule.gap)} apart, but a "
-        "rotation and the pause after it (cooldownAfter) take about "
-        f"{format_human_duration(schedule.start_interval)}. A rotation that starts late in the "
-        "first window runs into the second, which may then fit fewer than its usual "
-        f"{schedule.capacity} rotation(s). Leave more time between the windows, or merge them.",
-    )
 
 
 def _capacity_advice(schedule: Schedule, starts: int, *, more_windows: bool = True) -> str:
