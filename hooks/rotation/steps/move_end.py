@@ -84,13 +84,7 @@ def end_move(rotation: GovernedRotation) -> Decision:
     cleanup = unused_node_deletions(rotation.view.obs, claim, None)
     text = f"noderotation stopped moving the Pods and keeps the old node, because {cause}"
     if reason is Reason.MOVE_RETURNED:
-        # The NodeClaim gets no back-off, because the NodePool's `returns` decides when it is retried.
-        end_attempt = rotation.patch(record_attempt_end(None, rotation.now))
-        undoing = (*cleanup, *unprotect(rotation.view), end_attempt)
-        cleared = clear_rotation(rotation.lane)
-        ending = Decision(
-            Step.END_MOVE, reason, claim=claim.name, writes=undoing, annotations=cleared
-        )
+        ending = _end_return(rotation, cleanup)
     elif reason in NOT_FAILURES:
         ending = postpone_attempt(rotation, reason, text, needs_successor=False)
     else:
@@ -114,6 +108,18 @@ def _leaves_pods_to_verify(move: MoveState, reason: Reason) -> bool:
     if any(each.is_left_to_start for each in move.workloads):
         return True
     return any(each.awaits_replacement for each in move.workloads)
+
+
+def _end_return(rotation: GovernedRotation, cleanup: tuple[Write, ...]) -> Decision:
+    # The NodeClaim gets no back-off, because the NodePool's `returns` annotation decides when it is retried.
+    end_attempt = rotation.patch(record_attempt_end(None, rotation.now))
+    return Decision(
+        Step.END_MOVE,
+        Reason.MOVE_RETURNED,
+        claim=rotation.claim.name,
+        writes=(*cleanup, *unprotect(rotation.view), end_attempt),
+        annotations=clear_rotation(rotation.lane),
+    )
 
 
 def _undo(rotation: GovernedRotation) -> tuple[Write, ...]:

@@ -148,8 +148,10 @@ class _Pull:
         if not missing:
             return replace(record, requested=None, complete=True), None
         # A Pod is replaced once it has done its work, or if it may be failing for an image that has left.
-        if status is not None and status.reason in {*_PULLED, *reports.PULL_ERRORS}:
-            status = status if images_in(status).keys() <= missing.keys() else None
+        if status is not None:
+            is_needed = images_in(status).keys() <= missing.keys()
+            if not is_needed and status.reason in {*_PULLED, *reports.PULL_ERRORS}:
+                status = None
         problem = self._problem(record, pod, status)
         if problem is not None:
             return replace(record, requested=None, problem=problem[0], detail=problem[1]), None
