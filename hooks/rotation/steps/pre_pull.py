@@ -148,10 +148,8 @@ class _Pull:
         if not missing:
             return replace(record, requested=None, complete=True), None
         # A Pod is replaced once it has done its work, or if it may be failing for an image that has left.
-        if status is not None:
-            is_needed = images_in(status).keys() <= missing.keys()
-            if not is_needed and status.reason in {*_PULLED, *reports.PULL_ERRORS}:
-                status = None
+        if status is not None and self._is_outdated(status, record):
+            status = None
         problem = self._problem(record, pod, status)
         if problem is not None:
             return replace(record, requested=None, problem=problem[0], detail=problem[1]), None
@@ -182,6 +180,10 @@ class _Pull:
 
     def _age(self, record: PullRecord, pod: Pod) -> timedelta:
         return self._now - (known(pod.created) or record.started)
+
+    def _is_outdated(self, status: PullStatus, record: PullRecord) -> bool:
+        needed = images_in(status).keys() <= missing_images(self._images, record).keys()
+        return not needed and (status.reason in _PULLED or status.reason in reports.PULL_ERRORS)
 
     def _problem(
         self, record: PullRecord, pod: Pod | None, status: PullStatus | None
