@@ -85,7 +85,7 @@ def plan_and_play(name: str) -> dict[str, object]:
 
 @pytest.fixture(scope="module")
 def seen(tmp_path_factory: pytest.TempPathFactory) -> Any:
-    last = "    CapacityCheck(annotations_have_room),\n"
+    last = "    CapacityCheck(capacity_checks.annotations_have_room),\n"
     entries = "".join(f"    {kind}Check(added.{check}),\n" for kind, check in ADDED.items())
     first = "from collections.abc import Callable, Iterable\n"
     edits = (

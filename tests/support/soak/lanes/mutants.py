@@ -84,7 +84,7 @@ BROKEN_PROMISES = (
         "a rotation starts in an open window",
         "inside_the_windows",
         "rotation/checks/may_start/start",
-        "    PoolCheck(window_is_open, routine=True),\n",
+        "    PoolCheck(pool_checks.window_is_open, routine=True),\n",
     ),
     _without(
         "under a freeze a surge waits",
