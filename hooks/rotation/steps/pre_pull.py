@@ -148,7 +148,7 @@ class _Pull:
         if not missing:
             return replace(record, requested=None, complete=True), None
         # A Pod is replaced once it has done its work, or if it may be failing for an image that has left.
-        if status is not None and images_in(status) and self._is_outdated(status, record):
+        if status is not None and self._is_outdated(status, record):
             status = None
         problem = self._problem(record, pod, status)
         if problem is not None:
