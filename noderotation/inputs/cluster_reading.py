@@ -5,7 +5,7 @@ objects that have not been read. Those objects are then read, and the question i
 nothing is missing. The last answer is therefore the same as with all objects of the cluster.
 """
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
 from typing import Final, override
@@ -125,10 +125,11 @@ class RecordingFleet(Fleet):
         return claims
 
     @override
-    def _labelled_nodes(self, pool: str, claims: Collection[Claim]) -> tuple[Node, ...]:
+    def _labelled_nodes(self, pool: str) -> tuple[Node, ...]:
         self.asked.add(Query("Node", labels=f"{names.NODEPOOL_LABEL}={pool}"))
-        self.asked.update(Query("Node", name=c.node_name) for c in claims if c.node_name)
-        return super()._labelled_nodes(pool, claims)
+        nodes = (claim.node_name for claim in self.claims_of(pool))
+        self.asked.update(Query("Node", name=name) for name in nodes if name)
+        return super()._labelled_nodes(pool)
 
     @override
     def once[*Asked, Answer](

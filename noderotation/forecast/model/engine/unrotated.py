@@ -68,9 +68,8 @@ class UnrotatedLives:
             self._schedule_expiry(node, self._events.now)
         return self._nodes
 
-    def protected_until(self, node: SimulatedNode) -> None:
+    def protected_until(self, _node: SimulatedNode) -> None:
         """Return None, because noderotation protects no Node of such a NodePool."""
-        del node
 
     def replace_node(self, node: SimulatedNode, created: datetime | None) -> None:
         """Add the new node that Karpenter provisions in place of ``node``, if one is ``created``."""
