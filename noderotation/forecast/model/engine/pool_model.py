@@ -38,6 +38,7 @@ class World(NamedTuple):
     events: EventQueue
     cluster: SimulatedCluster
     karpenter: KarpenterDrift
+    assumed: Assumptions
     pools: list[PoolModel]
 
 
@@ -49,14 +50,13 @@ class PoolModel:
         obs: Observation,
         policy: Policy,
         evidence: Evidence,
-        assumed: Assumptions,
         world: World,
         sync: Callable[[], None],
     ) -> None:
         self.obs = obs
         self.pool = obs.pool
         self.policy = policy
-        self.events, self.cluster, self.karpenter, self.all_pools = world
+        self.events, self.cluster, self.karpenter, assumed, self.all_pools = world
         self.all_pools.append(self)
         self._sync = sync
         self.state = SimulatedPool(obs, policy, self.events)

@@ -32,7 +32,7 @@ from noderotation.forecast.model.engine.lives import NodeLives
 from noderotation.forecast.model.engine.pool_model import PoolModel, World
 from noderotation.forecast.model.engine.rotations import Rotations
 from noderotation.forecast.model.engine.search import SimulatedSearch
-from noderotation.forecast.model.engine.simulated_node import Assumptions, Cause, SimulatedNode
+from noderotation.forecast.model.engine.simulated_node import Cause, SimulatedNode
 from noderotation.forecast.model.engine.verification import Evidence
 
 _AFTER_ALL_NAMES: Final = "~"
@@ -42,22 +42,15 @@ _AFTER_ALL_NAMES: Final = "~"
 class PoolSimulator:
     """Simulates one NodePool that has a valid RotationPolicy."""
 
-    def __init__(
-        self,
-        obs: Observation,
-        policy: Policy,
-        evidence: Evidence,
-        assumed: Assumptions,
-        world: World,
-    ) -> None:
-        self._model = PoolModel(obs, sized_for(obs, policy), evidence, assumed, world, self._sync)
+    def __init__(self, obs: Observation, policy: Policy, evidence: Evidence, world: World) -> None:
+        self._model = PoolModel(obs, sized_for(obs, policy), evidence, world, self._sync)
         self._lives = NodeLives(self._model)
         self._rotations = Rotations(self._model, self._lives)
         self._gave_way_at: datetime | None = None
         self._is_open = False
         self._boundary = obs.now
-        if assumed.explain_at is not None:
-            world.events.schedule_at(assumed.explain_at, self._lives.explain_waits)
+        if world.assumed.explain_at is not None:
+            world.events.schedule_at(world.assumed.explain_at, self._lives.explain_waits)
 
     def begin(self, nodes: Sequence[SimulatedNode]) -> list[SimulatedNode]:
         """Add the NodePool's existing nodes. Return the list to which the simulation adds the future ones."""
@@ -108,7 +101,7 @@ class PoolSimulator:
     def _update_early_nodes(self, blocker: StartBlocker | None) -> None:
         """Update which nodes are queued for an early rotation, unless ``blocker`` stops the free lane."""
         model = self._model
-        now = self._model.now
+        now = model.now
         if model.ahead is None:
             return
         if blocker is not None:
@@ -145,7 +138,7 @@ class PoolSimulator:
             return causes.cause_of_blocker(blocker), None
         situation = model.situation(lane)
         model.queue.demote_first(situation)
-        search = SimulatedSearch(situation, model.cluster, model.hazards, model.canaries)
+        search = SimulatedSearch(situation, model)
         selection, blocker = search.choose(model.queue)
         skipped = self._follow_up(search)
         model.delays.last_skips.update(skipped)
@@ -197,7 +190,7 @@ class PoolSimulator:
         :mod:`hooks.rotation.checks.may_start.simultaneous_starts`.
         """
         model = self._model
-        now = self._model.now
+        now = model.now
         if self._gave_way_at == now or not any(
             _may_start_before(other, node) for other in model.all_pools if other is not model
         ):

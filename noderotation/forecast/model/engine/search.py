@@ -38,26 +38,18 @@ from hooks.rotation.successor.nodepool_limits import (
     with_successors_of,
 )
 from noderotation.forecast.model.engine.cluster import SimulatedCluster
-from noderotation.forecast.model.engine.hazards import HazardPredictor
+from noderotation.forecast.model.engine.pool_model import PoolModel
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
-from noderotation.forecast.model.engine.verification import CanaryPredictor
+from noderotation.forecast.model.engine.verification import TIME_TO_FIX
 
 
 class SimulatedSearch:
     """One simulated sync's attempt to find a node for a free lane."""
 
-    def __init__(
-        self,
-        situation: Situation,
-        cluster: SimulatedCluster,
-        hazards: HazardPredictor,
-        canaries: CanaryPredictor,
-    ) -> None:
+    def __init__(self, situation: Situation, model: PoolModel) -> None:
         self.situation = situation
-        self.cluster = cluster
-        self.hazards = hazards
-        self.canaries = canaries
-        self.reservations = _Reservations(situation, cluster)
+        self.model = model
+        self.reservations = _Reservations(situation, model.cluster)
         self.skipped: list[tuple[SimulatedNode, StartBlocker]] = []
         """The nodes that did not pass the checks, each with the reason."""
         self.next_last_chance: datetime | None = None
@@ -77,36 +69,31 @@ class SimulatedSearch:
 
     def candidate(self, claim: Claim) -> Candidate:
         """Return the input for the checks of a simulated node."""
-        if claim.name in self._candidates:
-            return self._candidates[claim.name]
-        situation = self.situation
-        node = self.cluster.simulated_nodes[claim.name]
-        mode = mode_for(situation.policy, claim, situation.now)
-        candidate = self._candidates[claim.name] = _Candidate(
-            situation,
-            self.cluster,
-            self.reservations,
-            claim,
-            mode,
-            life=node,
-            predictor=self.hazards,
-            canaries=self.canaries,
-        )
-        candidate.workloads = node.load.workloads
-        return candidate
+        if claim.name not in self._candidates:
+            situation = self.situation
+            model = self.model
+            node = model.cluster.simulated_nodes[claim.name]
+            mode = mode_for(situation.policy, claim, situation.now)
+            candidate = _Candidate(
+                situation, model.cluster, self.reservations, claim, mode, life=node, model=model
+            )
+            candidate.workloads = node.load.workloads
+            self._candidates[claim.name] = candidate
+        return self._candidates[claim.name]
 
 
 class _Search(Search):
     def __init__(self, sync: SimulatedSearch) -> None:
         super().__init__(sync.situation, sync.reservations)
         self._sync = sync
+        self._nodes = sync.model.cluster.simulated_nodes
 
     @override
     def candidate(self, claim: Claim) -> Candidate:
         return self._sync.candidate(claim)
 
     def select(self, queue: Iterable[SimulatedNode], ignore: Ignore) -> Selection:
-        nodes = self._sync.cluster.simulated_nodes
+        nodes = self._nodes
         unhurried = unhurried_claims(self._situation, (node.claim for node in queue))
         workloads = {claim.name: nodes[claim.name].load.workloads for claim in unhurried}
         if workloads:
@@ -131,7 +118,7 @@ class _Search(Search):
                 self._sync.skipped.append((node, blocker))
 
     def _cannot_be_replaced(self, claim: Claim) -> bool:
-        node = self._sync.cluster.simulated_nodes[claim.name]
+        node = self._nodes[claim.name]
         situation = self._situation
         return node.skip_cause is not None or (
             node.fallback_skip_cause is not None
@@ -143,13 +130,13 @@ class _Search(Search):
         result, blocker = self._check(self.candidate(claim))
         # The selection does not list these nodes, because the hook server only counts them.
         if blocker is not None and blocker.reason is Reason.NO_CANDIDATE:
-            self._sync.skipped.append((self._sync.cluster.simulated_nodes[claim.name], blocker))
+            self._sync.skipped.append((self._nodes[claim.name], blocker))
         return result, blocker
 
     @override
     def _on_last_chance(self, queue: Sequence[Queued], rival: Claim | None) -> frozenset[str]:
         now = self._situation.now
-        begins = self._sync.hazards.last_chances(queue, now, rival)
+        begins = self._sync.model.hazards.last_chances(queue, now, rival)
         self._sync.next_last_chance = min((at for at in begins.values() if at > now), default=None)
         return frozenset(name for name, at in begins.items() if at <= now)
 
@@ -168,8 +155,7 @@ class _Reservations(Reservations):
 @dataclass(kw_only=True)
 class _Candidate(Candidate):
     life: SimulatedNode
-    predictor: HazardPredictor
-    canaries: CanaryPredictor
+    model: PoolModel
 
     @override
     def _size_class(self) -> str:
@@ -192,15 +178,21 @@ class _Candidate(Candidate):
         life = self.life
         if self.mode is not Mode.SURGE and life.load.protected.hazards:
             life = replace(life, load=life.load.without_move())
-        return self.predictor.at(life, self.situation.now)
+        return self.model.hazards.at(life, self.situation.now)
 
     @override
     def moved_pods_blocker(self) -> StartBlocker | None:
-        return self.canaries.moved_pods_blocker(self.situation.now)
+        """Return the snapshot's reason to wait for the Pods on the nodes on trial, until it ends."""
+        blocker = self.model.evidence.moved_pods_blocker
+        if blocker is None or blocker.until is None or blocker.until <= self.situation.now:
+            return None
+        return blocker
 
     @override
     def failing_moved_pods(self) -> list[FailingPod]:
-        return self.canaries.failing_moved_pods(self.situation.now)
+        """Return the moved Pods that have kept failing in the snapshot, until they are taken as fixed."""
+        is_fixed = self.situation.now - self.model.obs.now >= TIME_TO_FIX
+        return [] if is_fixed else list(self.model.evidence.failures)
 
     @override
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
@@ -218,7 +210,7 @@ class _Candidate(Candidate):
 
     @override
     def _on_own_last_chance(self, hazards: Sequence[Hazard]) -> bool:
-        return self.predictor.is_last_chance(self.claim, hazards, self.situation.now)
+        return self.model.hazards.is_last_chance(self.claim, hazards, self.situation.now)
 
     @override
     def _plan_verification(self) -> VerificationRecord | None:
@@ -226,7 +218,7 @@ class _Candidate(Candidate):
         moved = self.life.load.moved
         if not moved:
             return None
-        canary = self.canaries.is_canary(self.life, now)
+        canary = self.model.canaries.is_canary(self.life, now)
         if canary:
             # The choice of the canary depends on which workloads have all their Ready Pods on the node.
             safety = self.situation.policy.safety

@@ -64,7 +64,8 @@ def simulate(
     events = EventQueue(now)
     until = now + assumed.span
     fleet = initial_states[0].fleet
-    world = World(events, SimulatedCluster(fleet), KarpenterDrift(fleet, events, assumed), [])
+    karpenter = KarpenterDrift(fleet, events, assumed)
+    world = World(events, SimulatedCluster(fleet), karpenter, assumed, [])
     nodes_by_pool = {}
     for state in initial_states:
         nodes = [replace(node, attempts=[]) for node in state.lives]
@@ -75,13 +76,13 @@ def simulate(
             policies = " and ".join(f"RotationPolicy {name}" for name in state.governance.names)
             detail = f"The NodePool is selected by {policies}."
             cause = Cause(NOT_GOVERNED[state.governance.kind], detail)
-            lives = UnrotatedLives(state.obs.pool, world.karpenter, cause, generations=0)
+            lives = UnrotatedLives(state.obs.pool, karpenter, cause, generations=0)
             nodes = lives.begin(nodes)
         else:
             obs = with_expected_returns(state.fleet, policy, state.obs)
-            nodes = PoolSimulator(obs, policy, state.evidence, assumed, world).begin(nodes)
+            nodes = PoolSimulator(obs, policy, state.evidence, world).begin(nodes)
         nodes_by_pool[state.obs.pool.name] = nodes
-    add_pausing_pools(world.karpenter, [(s.obs.pool, s.obs.claims) for s in initial_states])
+    add_pausing_pools(karpenter, [(s.obs.pool, s.obs.claims) for s in initial_states])
     events.run(until, progress)
     return nodes_by_pool
 

@@ -29,7 +29,7 @@ from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 
 _RECHECK_INTERVAL: Final = timedelta(hours=1)
-_TIME_TO_FIX: Final = timedelta(hours=12)
+TIME_TO_FIX: Final = timedelta(hours=12)
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ class Evidence:
     moved_pods_blocker: StartBlocker | None = None
     """Why the Pods on the nodes on trial allow no drain, or None if they do."""
     failures: tuple[FailingPod, ...] = ()
-    """Those Pods, as far as they fail."""
+    """Those Pods, as far as they have kept failing."""
     soak_starts: SoakStarts = field(default_factory=dict)
 
     def with_nodes_ready_at(self, ready_at: datetime, now: datetime) -> Evidence:
@@ -93,7 +93,8 @@ def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
             break
     pending = pending_verifications(fleet, obs, policy)
     blocker = blocker_of_any_drain(policy, fleet, obs.pool, obs.now)
-    failures = tuple(failures_under(policy, fleet, obs.pool, obs.now))
+    failing = failures_under(policy, fleet, obs.pool, obs.now)
+    failures = tuple(each for each in failing if each.verdict.deadline <= obs.now)
     soak_starts = read_soak_starts(fleet, obs, policy)
     return Evidence(revision, proven, pending, blocker, failures, soak_starts)
 
@@ -156,23 +157,9 @@ class CanaryPredictor:
         self.soak_starts = dict(evidence.soak_starts)
         """When each new node has got its first Pods, from which ``drift.soak`` counts."""
         self._has_failed = obs.pool.is_under_suspicion
-        self._moved_pods_blocker = evidence.moved_pods_blocker
-        self._failures = [each for each in evidence.failures if each.verdict.deadline <= obs.now]
-        self._fixed_at = obs.now + _TIME_TO_FIX
         for verification in evidence.pending:
             if verification.record.canary:
                 self._prove(verification.until)
-
-    def moved_pods_blocker(self, now: datetime) -> StartBlocker | None:
-        """Return the snapshot's reason to wait for the Pods on the nodes on trial, until it ends."""
-        blocker = self._moved_pods_blocker
-        if blocker is None or blocker.until is None or blocker.until <= now:
-            return None
-        return blocker
-
-    def failing_moved_pods(self, now: datetime) -> list[FailingPod]:
-        """Return the moved Pods that have kept failing in the snapshot, until they are taken as fixed."""
-        return self._failures if now < self._fixed_at else []
 
     def is_canary(self, node: SimulatedNode, now: datetime) -> bool:
         """Return whether a rotation of ``node`` that starts at ``now`` must run alone."""
