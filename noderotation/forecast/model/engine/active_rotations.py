@@ -69,14 +69,13 @@ class ActiveRotation:
     @property
     def is_canary(self) -> bool:
         """Whether the rotation moves Pods onto an unproven revision."""
-        move = self.lane.to_verify
-        return move is not None and move.claim == self.claim.name and move.canary
+        return self.lane.record.canary and self.lane.record.claim == self.claim.name
 
     @property
     def tests_a_change(self) -> bool:
         """Whether the rotation is a canary whose new node differs from the old one."""
-        record = self.lane.to_verify
-        if record is None or not self.is_canary:
+        record = self.lane.record
+        if not self.is_canary:
             return False
         # The successor's revision is recorded only when the Pods are about to move.
         return self.claim.drifted if record.new is None else record.changes_revision

@@ -18,6 +18,7 @@ from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import (
     duration_or_none,
@@ -76,7 +77,7 @@ class AttemptPredictor:
             node, now, terms, fails=self._random.random() < self._assumptions.failure_rate
         )
 
-    def is_cancelled(self, rotation: ActiveRotation) -> bool:
+    def _is_cancelled(self, rotation: ActiveRotation) -> bool:
         """Return whether a rotation in progress is rolled back without a failure, as it is after a halt."""
         # A stop is final, even if its cause is over.
         if (reason := rotation.stop_reason) is not None:
@@ -98,9 +99,10 @@ class AttemptPredictor:
         """Return the predicted outcome of a rotation that is already in progress when the forecast starts."""
         is_stopped = rotation.is_aborted or rotation.is_stopping or rotation.stop_reason is not None
         failed = not rotation.claim.deleting and fatal_pull(self._policy, rotation.claim)
-        if is_stopped or failed or self.is_cancelled(rotation):
+        is_cancelled = self._is_cancelled(rotation)
+        if is_stopped or failed or is_cancelled:
             end = self._rolled_back_at(node, rotation, terms)
-            return Attempt(rotation.lane.mode, rotation.start, None, end)
+            return Attempt(rotation.lane.mode, rotation.start, None, end, is_cancelled=is_cancelled)
         if rotation.deleted is not None:
             drain = self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
             return self._with_shutdown(drain, rotation.claim.drained_at)
@@ -231,7 +233,7 @@ class AttemptPredictor:
         # the NodeClaim has none.
         # A drain that has already begun exhausts PodDisruptionBudgets by itself, which is no hazard.
         hazards = load.hazards_at(deleted) if deleted >= self._forecast_start else ()
-        refused = deleted >= self._forecast_start and load.refuses_drain_at(deleted)
+        refused = any(each.reason.traits.harm is Harm.REFUSED for each in hazards)
         usual = self._assumptions.drain_time_after(move, self._policy, grace)
         drain_time = duration_or_none(grace) if load.held or refused else usual
         if drain_time is not None and node.load.jobs_end is not None:

@@ -34,7 +34,6 @@ class Rotations:
     def __init__(self, model: PoolModel, lives: NodeLives) -> None:
         self._model = model
         self._lives = lives
-        self._cancelled: set[SimulatedNode] = set()
 
     def resume_all(self, nodes: Sequence[SimulatedNode]) -> None:
         """Continue the rotations and verifications that are in progress when the forecast starts."""
@@ -100,8 +99,6 @@ class Rotations:
         is_draining = rotation.deleted is not None and lane.mode is Mode.SURGE
         node.replaced = is_draining or rotation.successor is not None
         node.cause = Cause(causes.NO_WINDOW) if lane.mode is Mode.FALLBACK else None
-        if model.attempts.is_cancelled(rotation):
-            self._cancelled.add(node)
         lane = replace(lane, workloads=node.load.workloads, verifying=None)
         terms = self._terms_in_progress(node, rotation)
         attempt = model.attempts.predict_in_progress(node, rotation, terms)
@@ -169,8 +166,7 @@ class Rotations:
         model = self._model
         now = model.now
         claim = node.claim
-        is_cancelled = node in self._cancelled
-        self._cancelled.discard(node)
+        is_cancelled = node.attempts[-1].is_cancelled
         has_failed = not (node.rotation or is_cancelled) and now < (node.deadline or NEVER)
         if has_failed:
             # After a failure, the whole NodePool pauses.
@@ -211,7 +207,7 @@ class Rotations:
     def _next_sync_after(self, rotation: Attempt | None) -> datetime:
         """Return when a sync can first change anything after an attempt has ended. Fewer syncs save time."""
         model = self._model
-        now = self._model.now
+        now = model.now
         if rotation is None or rotation.start <= model.obs.now or rotation.waits_from:
             return now
         if model.policy.exclusions or len(model.state.lanes) > 1:
@@ -224,7 +220,7 @@ class Rotations:
     ) -> None:
         """Keep a verification in the lane until the given time. Its workloads recover at ``recovered``."""
         model = self._model
-        now = self._model.now
+        now = model.now
         verifying = replace(move, recovered=recovered if recovered <= now else None)
         lanes = model.state.lanes
         lanes[number] = replace(lanes[number], verifying=verifying if now < until else None)

@@ -11,7 +11,6 @@ from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.schedule import (
@@ -195,10 +194,6 @@ class NodeLoad:
         """Whether the node's rotation depends on when a Job is assumed to finish."""
         return any(each.is_estimate for each in self.hazards)
 
-    def refuses_drain_at(self, at: datetime) -> bool:
-        """Return whether the eviction of a Pod is expected to be refused at the given time."""
-        return any(each.reason.traits.harm is Harm.REFUSED for each in self.hazards_at(at))
-
     def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:
         """Return the hazards that are expected to exist at the given time, most serious first."""
         return tuple(each.hazard for each in self.hazards if each.until is None or at < each.until)
@@ -248,6 +243,8 @@ class Attempt:
     waits_from: datetime | None = None
     """From when only blocked Pods remain, so that the drain no longer counts against ``parallelism``."""
     move: PlannedMove | None = None
+    is_cancelled: bool = False
+    """Whether the attempt is rolled back without counting as a failure, as it is after a halt."""
 
     @property
     def evicts_from(self) -> datetime | None:
@@ -276,7 +273,7 @@ class DriftReplacement:
     has_capacity: bool = True
     """Whether a new node is Ready before the drain begins, or no Pod needs one."""
     drain_range: TimeRange | None = None
-    """When the drain can begin, if that depends on chance. See :mod:`.drift_ranges`."""
+    """When the drain can begin, if that depends on whether a poll of Karpenter finds a PDB open."""
 
     @property
     def earliest_drain(self) -> datetime:
