@@ -6,7 +6,7 @@ rotation in progress.
 """
 
 from bisect import bisect_left
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -22,7 +22,7 @@ from hooks.rotation.checks.may_move.jobs import cut_short_until
 from hooks.rotation.checks.may_move.lasting import LASTING
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import FINISHED_PHASES, pdb_selects_pod
+from hooks.rotation.model.pods import budgets_selecting
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.calendar import calendar_of
@@ -90,11 +90,9 @@ def _unready_peers(fleet: Fleet, claim: Claim, key: str) -> frozenset[str]:
     """Return the Pods that are not Ready, and that share a PodDisruptionBudget with the named Pod."""
     unready = set()
     for pod in (pod for pod in fleet.pods_on(claim.node_name) if pod.key == key):
-        for budget in fleet.pdbs_near((pod,)):
-            if pdb_selects_pod(budget, pod):
-                peers = fleet.pods_in(budget.namespace, budget.selector)
-                running = (p for p in peers if not p.deleting and p.phase not in FINISHED_PHASES)
-                unready |= {peer.key for peer in running if not peer.ready}
+        for budget in budgets_selecting(fleet.pdbs_near((pod,)), pod):
+            peers = fleet.pods_in(budget.namespace, budget.selector)
+            unready |= {peer.key for peer in peers if not peer.ready and not peer.is_leaving}
     return frozenset(unready)
 
 
@@ -123,23 +121,6 @@ def expected_waits(
             # The operator of a streaming worker starts another one on the next node.
             returns = end == NEVER and pod.controller_kind not in {"", "Job"}
             yield ExpectedHazard(hazard, end, moves_with_pod=returns, is_estimate=True)
-
-
-def with_job_ends(
-    hazards: Sequence[ExpectedHazard], ends: Mapping[str, datetime]
-) -> tuple[ExpectedHazard, ...]:
-    """Return the hazards so that each protected Pod that runs to completion blocks only until it finishes.
-
-    ``ends`` has the time at which each such Pod finishes, by namespace and name.
-    """
-
-    def ending(each: ExpectedHazard) -> ExpectedHazard:
-        end = ends.get(each.hazard.pod)
-        if end is None or (each.until is not None and each.until <= end):
-            return each
-        return replace(each, until=end, moves_with_pod=False, is_estimate=True)
-
-    return tuple(map(ending, hazards))
 
 
 def _with_recovered_budgets(fleet: Fleet) -> Fleet:
