@@ -43,8 +43,6 @@ class Snapshot:
 
     def with_drift(self, names: Collection[str], now: datetime) -> Snapshot:
         """Return the cluster after Karpenter has marked the named NodeClaims as Drifted."""
-        if not names:
-            return self
         claims = {
             name: as_drifted(claim, now) if name in names else claim
             for name, claim in self.fleet.claims.items()
@@ -62,8 +60,6 @@ class Snapshot:
 
     def with_written_budgets(self, keys: Collection[str], now: datetime) -> Snapshot:
         """Return the cluster with the named PDBs written now. A rotation is patient with a new blocker."""
-        if not keys:
-            return self
         budgets = (
             replace(each, written=now, changed=now) if each.key in keys else each
             for each in self.fleet.disruption_budgets

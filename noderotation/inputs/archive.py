@@ -9,9 +9,8 @@ from hooks.history.manifests import record_name
 from hooks.history.model import Interval, NodeInventory, RotationRecord
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.history import parse_node_inventory, parse_rotation_record
-from hooks.rotation.model.durations import parse_timestamp
 from noderotation.forecast.history.archive import Archive, InvalidObject
-from noderotation.inputs.documents import Document, Json, text_at
+from noderotation.inputs.documents import Document, text_at, time_at
 from noderotation.inputs.snapshot import SnapshotBuilder
 
 
@@ -32,10 +31,11 @@ def parse_archive(
         value, kind = document.value, str(document.value.get("kind"))
         kinds.add(kind)
         name = text_at(value, "metadata", "name")
+        created_at = time_at(value, "metadata", "creationTimestamp")
         if kind not in {names.RECORD_KIND, names.INVENTORY_KIND}:
             others.add(document)
-            if kind == "NodePool" and (at := _created_at(value)):
-                created[name] = at
+            if kind == "NodePool" and created_at:
+                created[name] = created_at
             continue
         try:
             if kind == names.RECORD_KIND:
@@ -46,7 +46,7 @@ def parse_archive(
                 inventories.append(parse_node_inventory(value))
         except ShapeError as error:
             pool = text_at(value, "spec", "nodePool")
-            invalid.append(InvalidObject(kind, name, str(error), pool, _created_at(value)))
+            invalid.append(InvalidObject(kind, name, str(error), pool, created_at))
     snapshot = others.build()
     ordered = sorted(records.values(), key=lambda r: (r.times.ended_at, r.node.node_claim))
     times = [snapshot.newest, *map(last_written, inventories)]
@@ -66,8 +66,3 @@ def parse_archive(
         origin=origin,
         newest=max(filter(None, times), default=None),
     )
-
-
-def _created_at(value: Json) -> datetime | None:
-    at = parse_timestamp(text_at(value, "metadata", "creationTimestamp"))
-    return at if isinstance(at, datetime) else None

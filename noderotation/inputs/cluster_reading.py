@@ -21,8 +21,8 @@ from noderotation.forecast.model.engine.graceful_drain import DrainRules, Protec
 from noderotation.forecast.snapshot import Snapshot
 from noderotation.inputs.drain_objects import WEBHOOKS
 from noderotation.inputs.listing import KINDS, REQUIRED_KINDS, Listing, Query, pods_on_query
+from noderotation.inputs.merging import AUTOSCALER
 from noderotation.inputs.overlays import Overlays
-from noderotation.inputs.snapshot import AUTOSCALER
 from noderotation.inputs.source import Source
 
 _SMALL_KINDS: Final = (names.POLICY_KIND, "NodePool", "DaemonSet", "DecoratorController")

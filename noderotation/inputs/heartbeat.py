@@ -12,10 +12,9 @@ from hooks.cluster.errors import ClusterError
 from hooks.cluster.resources import NODEPOOLS, ROTATIONPOLICIES
 from hooks.cluster.sweep import is_controller_installed
 from hooks.protocol.heartbeat import latest_heartbeat
-from hooks.rotation.model.durations import parse_timestamp
 from noderotation.forecast.liveness import Heartbeat, Standstill, standstill_of
 from noderotation.forecast.ownership import metadata_map
-from noderotation.inputs.documents import CLUSTER, Document, text_at
+from noderotation.inputs.documents import CLUSTER, Document, time_at
 
 
 def heartbeat_of(
@@ -84,5 +83,5 @@ def _unsynced_since(
         return None
     # In a file, the status may have been cut off.
     stored = (each.value for each in policies if each.source == CLUSTER)
-    created = (parse_timestamp(text_at(each, "metadata", "creationTimestamp")) for each in stored)
-    return min((at for at in created if isinstance(at, datetime)), default=None)
+    created = (time_at(each, "metadata", "creationTimestamp") for each in stored)
+    return min(filter(None, created), default=None)

@@ -22,8 +22,9 @@ from hooks.cluster.errors import NotServed, Refused
 from noderotation.inputs.documents import CLUSTER, Document, Json
 from noderotation.inputs.drain_objects import WEBHOOKS
 from noderotation.inputs.heartbeat import cluster_time, lacks_controller
+from noderotation.inputs.merging import AUTOSCALER
 from noderotation.inputs.overlays import Overlays
-from noderotation.inputs.snapshot import AUTOSCALER, SnapshotBuilder
+from noderotation.inputs.snapshot import SnapshotBuilder
 
 KINDS: Final = {
     names.POLICY_KIND: resources.ROTATIONPOLICIES,

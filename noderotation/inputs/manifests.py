@@ -7,13 +7,13 @@ from typing import Final
 from hooks import names
 from noderotation.console import InputError
 from noderotation.inputs.documents import Document, Json, mapping_at, text_at
-from noderotation.inputs.merging import PDB, differences
+from noderotation.inputs.merging import AUTOSCALER, PDB, differences
 from noderotation.inputs.modelled import configures_drain, type_of
 
 type Key = tuple[str, str, str, str]
 
 NAMESPACED_KINDS: Final = frozenset(
-    {"Deployment", "StatefulSet", "DaemonSet", "Job", PDB, "HorizontalPodAutoscaler"}
+    {"Deployment", "StatefulSet", "DaemonSet", "Job", PDB, AUTOSCALER}
 )
 _RUNNING_KINDS: Final = ("Pod", "Node", names.NODECLAIM_KIND)
 _CLUSTER_GROUPS: Final = frozenset({"karpenter.sh", names.POLICY_GROUP})

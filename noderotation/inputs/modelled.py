@@ -9,10 +9,9 @@ from hooks.protocol.ownership import member_at
 from hooks.rotation.disruption.budgets import drift_budgets_of
 from hooks.rotation.model.disruption import without_default_reasons
 from noderotation.inputs.documents import Json, mapping_at, text_at
-from noderotation.inputs.merging import PDB, Path, differences
+from noderotation.inputs.merging import AUTOSCALER, PDB, Path, differences
 
 _MARKS: Final = ("metadata.labels", "metadata.annotations")
-_AUTOSCALER: Final = "HorizontalPodAutoscaler"
 _FIELDS: Final[Mapping[tuple[str, str], tuple[str, ...]]] = {
     (names.POLICY_GROUP, names.POLICY_KIND): (*_MARKS, "spec"),
     ("karpenter.sh", names.NODEPOOL_KIND): (
@@ -38,7 +37,7 @@ _FIELDS: Final[Mapping[tuple[str, str], tuple[str, ...]]] = {
     ),
     # These fields add, remove and restart no Pod.
     ("apps", "Deployment"): (*_MARKS, "spec.strategy"),
-    ("autoscaling", _AUTOSCALER): (*_MARKS, "spec.minReplicas", "spec.maxReplicas"),
+    ("autoscaling", AUTOSCALER): (*_MARKS, "spec.minReplicas", "spec.maxReplicas"),
     ("karpenter.sh", names.NODECLAIM_KIND): ("metadata.annotations",),
     ("", "Node"): ("metadata.annotations",),
     ("", "Pod"): ("metadata.annotations", f"metadata.labels.{names.AWAIT_LABEL}"),
@@ -92,7 +91,7 @@ def unmodelled_fields(old: Json, new: Json) -> Iterator[str]:
         elif field == "spec.safety.holdWhile" and part:
             # The forecast runs no query.
             yield field
-        elif new["kind"] == _AUTOSCALER and path[0] == "spec" and _may_scale(old, new):
+        elif new["kind"] == AUTOSCALER and path[0] == "spec" and _may_scale(old, new):
             yield field
 
 
@@ -131,7 +130,7 @@ def advice_for(value: Json) -> str:
     kind = str(value.get("kind"))
     if kind.endswith("NodeClass"):
         return "If the nodes drift, use `plan --new-image` in place of this manifest."
-    if kind in {"Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob", "Pod", _AUTOSCALER}:
+    if kind in {"Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob", "Pod", AUTOSCALER}:
         return "It does not add, remove or restart Pods, so plan again after you have applied this."
     for group, known in _FIELDS:
         if kind.casefold() == known.casefold() and type_of(value) != (group, known):

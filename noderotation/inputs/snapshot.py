@@ -24,18 +24,18 @@ from hooks.rotation.upkeep.registration import registers_again_since
 from noderotation.console import InputError
 from noderotation.forecast.inputs import Inputs, Note
 from noderotation.forecast.model.engine.fleet import Fleet
-from noderotation.forecast.model.engine.fleet_index import PodIndex
+from noderotation.forecast.model.engine.fleet_index import ControllerKey, PodIndex
 from noderotation.forecast.release import Release, release_of
 from noderotation.forecast.snapshot import Snapshot
 from noderotation.inputs.check_inputs import inputs_of
-from noderotation.inputs.documents import Document, Json, mapping_at, parse_document
+from noderotation.inputs.documents import Document, Json, mapping_at, parse_document, time_at
 from noderotation.inputs.drain_objects import DrainObjects
 from noderotation.inputs.heartbeat import heartbeat_of
+from noderotation.inputs.merging import AUTOSCALER
 from noderotation.inputs.reactions import first_pdb_status
 
 type _ByKind = Mapping[str, dict[tuple[str, str], Any]]
 
-AUTOSCALER: Final = "HorizontalPodAutoscaler"
 _CONTROLLER_TYPES: Final = (
     ("apps/v1", "Deployment"),
     ("apps/v1", "ReplicaSet"),
@@ -92,6 +92,7 @@ class SnapshotBuilder:
         self._timestamps: defaultdict[str, set[str]] = defaultdict(set)
         self._release: Release | None = None
         self.drain = DrainObjects()
+        self.run_limits: dict[ControllerKey, datetime] = {}
         self.read_at: dict[str, datetime] = {}
         """The API server's time, under the name of the source, if the objects come from a cluster."""
         self.is_uninstalled = False
@@ -125,7 +126,7 @@ class SnapshotBuilder:
         if (kind, name) == ("Deployment", names.HOOK_SERVER):
             self._release = release_of(value)
         if kind in {"Job", "Pod"} and (limit := _run_limit(value)) is not None:
-            self._by_kind[f"{kind} limit"][key] = limit
+            self.run_limits[key[0], kind, name] = limit
         if kind == "PodDisruptionBudget":
             # `kubectl create --dry-run` writes a status of zeros.
             has_status = any(mapping_at(value, "status").values())
@@ -182,10 +183,8 @@ def _run_limit(value: Json) -> datetime | None:
     seconds = mapping_at(value, "spec").get("activeDeadlineSeconds")
     if not isinstance(seconds, int) or not 0 < seconds < _MAX_RUN_SECONDS:
         return None
-    started = parse_timestamp(str(mapping_at(value, "status").get("startTime")))
-    return (
-        add_clamped(started, timedelta(seconds=seconds)) if isinstance(started, datetime) else None
-    )
+    started = time_at(value, "status", "startTime")
+    return None if started is None else add_clamped(started, timedelta(seconds=seconds))
 
 
 def _controller_of(kind: str, document: Document) -> Controller | None:
@@ -252,11 +251,7 @@ def _build_fleet(inputs: Inputs, by_kind: _ByKind, objects: SnapshotBuilder) -> 
         deployments=dict(objects.drain.deployments),
         single_node_claims=dict(objects.drain.single_node_claims),
         suspended=inputs.suspended,
-        run_limits={
-            (namespace, kind, name): limit
-            for kind in ("Job", "Pod")
-            for (namespace, name), limit in by_kind[f"{kind} limit"].items()
-        },
+        run_limits=dict(objects.run_limits),
         controllers=controllers,
     )
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from itertools import count
 from typing import Final, override
 
 import click
@@ -107,15 +108,13 @@ class Source(Access):
                 "This command reads its input repeatedly, so it cannot use standard input. Specify a file"
                 " instead."
             )
-        iteration = 0
-        while True:
+        for iteration in count():
             started = time.monotonic()
             yield iteration
             # The longer the iteration took, the longer the pause.
             time.sleep(
                 min(max(_MIN_POLL_PAUSE, _POLL_PAUSE_FACTOR * (time.monotonic() - started)), 60)
             )
-            iteration += 1
 
 
 def _read_file(
