@@ -32,6 +32,8 @@ _MAX_PARALLELISM: Final = 10
 DEFAULT_SHARE: Final = NIGHTLY_POLICY.unavailable_percent
 """The default of ``surge.maxUnavailable``, in percent."""
 SHORT_PAUSE: Final = timedelta(minutes=2)
+SHORTEN_COOLDOWN: Final = f"set surge.cooldownAfter to {format_manifest_duration(SHORT_PAUSE)}"
+SHARE_MORE: Final = f'set surge.maxUnavailable to "{DEFAULT_SHARE}%"'
 
 
 class PolicyChange(NamedTuple):
@@ -121,9 +123,8 @@ def _timing_changes(policy: Policy, pool_size: int) -> Iterator[PolicyChange]:
         more = min(2 * lanes, _MAX_PARALLELISM)
         yield PolicyChange(f"set surge.parallelism to {more}", policy.with_parallelism(more))
     if lanes > 1 and lacks_sharing(policy):
-        percent = DEFAULT_SHARE
-        sharing = replace(policy, unavailable_percent=percent)
-        yield PolicyChange(f'set surge.maxUnavailable to "{percent}%"', sharing, affects_nodes=True)
+        sharing = replace(policy, unavailable_percent=DEFAULT_SHARE)
+        yield PolicyChange(SHARE_MORE, sharing, affects_nodes=True)
     if policy.age_threshold is None:
         count = policy.chances + 1
         yield PolicyChange(f"set minRotationChances to {count}", replace(policy, chances=count))
@@ -135,10 +136,7 @@ def _timing_changes(policy: Policy, pool_size: int) -> Iterator[PolicyChange]:
             _DUE_TOO_LATE,
         )
     if policy.cooldown_after > SHORT_PAUSE:
-        yield PolicyChange(
-            f"set surge.cooldownAfter to {format_manifest_duration(SHORT_PAUSE)}",
-            replace(policy, cooldown_after=SHORT_PAUSE),
-        )
+        yield PolicyChange(SHORTEN_COOLDOWN, replace(policy, cooldown_after=SHORT_PAUSE))
 
 
 def _window_changes(policy: Policy) -> Iterator[PolicyChange]:

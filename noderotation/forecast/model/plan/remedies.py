@@ -13,6 +13,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.timetable import Timetable
+from noderotation.forecast.model.engine.causes import as_sentence
 from noderotation.forecast.model.engine.event_queue import ForecastTooLarge
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.job_ends import longest_protected_job
@@ -176,20 +177,19 @@ def _advise(nodes: Sequence[SimulatedNode], policy: Policy, remedies: Sequence[R
     A change counts for a cause only if the change saves a node that is late for this cause.
     """
     best_by_code = {
-        node.cause.code: remedy
+        node.cause.code: remedy.change
         for remedy in reversed(remedies)
         for node in nodes
         if node.cause and remedy.saves(node)
     }
     for node in nodes:
         cause = node.cause
-        best = None if cause is None else best_by_code.get(cause.code)
-        if cause is None or best is None:
+        if cause is None or cause.code not in best_by_code:
             continue
-        if best.change == own_recreate_policy(policy).description:
-            advice = f"{best.change[0].upper()}{best.change[1:]}."
-        else:
-            advice = f'In RotationPolicy "{policy.name}", {best.change}.'
+        change = best_by_code[cause.code]
+        advice = f'In RotationPolicy "{policy.name}", {change}.'
+        if change == own_recreate_policy(policy).description:
+            advice = as_sentence(change)
         node.cause = replace(cause, advice=advice)
 
 

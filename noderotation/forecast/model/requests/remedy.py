@@ -19,7 +19,9 @@ from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.simulation import InitialPoolState
 from noderotation.forecast.model.plan.policy_changes import (
     DEFAULT_SHARE,
+    SHARE_MORE,
     SHORT_PAUSE,
+    SHORTEN_COOLDOWN,
     ever_wider_windows,
     lacks_sharing,
 )
@@ -175,19 +177,14 @@ def _policy_ladders(policy: Policy, now: datetime, by: datetime) -> Iterator[lis
         yield [change(f"set safety.canarySoak to {format_manifest_duration(soak)}", safety=safety)]
     yield [change(text, windows=windows) for text, windows in ever_wider_windows(policy)]
     if policy.cooldown_after > SHORT_PAUSE:
-        pause = format_manifest_duration(SHORT_PAUSE)
-        yield [change(f"set surge.cooldownAfter to {pause}", cooldown_after=SHORT_PAUSE)]
+        yield [change(SHORTEN_COOLDOWN, cooldown_after=SHORT_PAUSE)]
     yield [
         change(f"set surge.parallelism to {lanes}", parallelism=lanes, parallelism_percent=0)
         for lanes in range(policy.parallelism + 1, MAX_LANES + 1)
         if not policy.recreate
     ]
     if lacks_sharing(policy):
-        yield [
-            change(
-                f'set surge.maxUnavailable to "{DEFAULT_SHARE}%"', unavailable_percent=DEFAULT_SHARE
-            )
-        ]
+        yield [change(SHARE_MORE, unavailable_percent=DEFAULT_SHARE)]
     kept = tuple(each for each in policy.exclusions if each.end <= now or by <= each.start)
     if kept != policy.exclusions:
         yield [change("remove the exclusions that begin before the deadline", exclusions=kept)]
