@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.may_start.candidate import PoolSituation, Situation
+from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_start.workload_checks import usual_surge_time
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.lane import Lane
@@ -141,21 +141,10 @@ class SimulatedPool:
             pre_pull_pods=(),
             lane_number=lane,
         )
-        return Situation(obs, self.policy, self._untracked_drain())
+        return Situation(obs, self.policy, self.untracked_drain())
 
-    def pool_situation(self, lane: int) -> PoolSituation:
-        """Return the input for the checks of the NodePool in the given lane, which need no NodeClaims."""
-        pool = self.pool
-        return PoolSituation(
-            self._clock.now,
-            pool,
-            self.policy,
-            lane=pool.lane(lane),
-            suspended=self._obs.settings.suspended,
-            still_drains=self._untracked_drain(),
-        )
-
-    def _untracked_drain(self) -> str | None:
+    def untracked_drain(self) -> str | None:
+        """Return the name of a draining NodeClaim that no lane records, or None."""
         untracked = (node.claim.name for node, own in self.in_progress.items() if own is None)
         return next(untracked, None)
 

@@ -21,7 +21,7 @@ from hooks.rotation.checks.may_move.jobs import is_expected_to_finish
 from hooks.rotation.model.durations import NEVER, add_clamped, known
 from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import FINISHED_PHASES, Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.successor.pod_requests import reschedulable_pods
@@ -73,7 +73,7 @@ class Evictions:
         fleet = self._fleet
         now = self._now
         for pod in fleet.pods_on(claim.node_name):
-            if pod.deleting or pod.phase in FINISHED_PHASES or pod.surge_for:
+            if pod.is_leaving or pod.surge_for:
                 continue
             is_drained = bool(pods_to_drain((pod,)))
             near = fleet.pdbs_near((pod,)) if is_drained else ()

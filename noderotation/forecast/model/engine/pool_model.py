@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import date, datetime
 from typing import NamedTuple
 
-from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.candidate import PoolSituation, Situation
 from hooks.rotation.checks.may_start.start import pool_blocker
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Lane
@@ -116,8 +116,16 @@ class PoolModel:
         return situation
 
     def blocker_in(self, lane: Lane) -> StartBlocker | None:
-        """Return why the lane can start no rotation."""
-        situation = self.state.pool_situation(lane.number)
+        """Return why the lane can start no rotation. These checks need no NodeClaims."""
+        pool = self.state.pool
+        situation = PoolSituation(
+            self.now,
+            pool,
+            self.policy,
+            lane=pool.lane(lane.number),
+            suspended=self.obs.settings.suspended,
+            still_drains=self.state.untracked_drain(),
+        )
         situation.timetable = self.timetable()
         return pool_blocker(situation)
 

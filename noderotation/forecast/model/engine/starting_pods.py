@@ -5,7 +5,8 @@ from datetime import datetime
 
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.health.verdict import Terms, judge
-from hooks.rotation.model.pods import FINISHED_PHASES, Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import Budget, Pod
+from hooks.rotation.model.reader import budgets_of
 from hooks.rotation.model.verdicts import State
 from hooks.rotation.state.workloads import workloads_of
 from noderotation.forecast.model.engine.evictions import STILL_STARTING
@@ -36,15 +37,13 @@ def with_started_pods(fleet: Fleet, now: datetime) -> Fleet:
             unready = max(old.unready - 1, 0)
             controllers[workload.identity] = replace(old, ready=old.ready + 1, unready=unready)
     fleet = replace(fleet, pods=pods, controllers=controllers)
-    affected = {
-        e.key for pod in starting for e in fleet.pdbs_near((pod,)) if pdb_selects_pod(e, pod)
-    }
+    affected = {budget.key for budget in budgets_of(fleet, starting)}
     budgets = (_recounted(fleet, e) if e.key in affected else e for e in fleet.disruption_budgets)
     return replace(fleet, disruption_budgets=tuple(budgets))
 
 
 def _is_starting(pod: Pod, now: datetime) -> bool:
-    if pod.ready or pod.deleting or pod.phase in FINISHED_PHASES:
+    if pod.ready or pod.is_leaving:
         return False
     if not pod.controller_kind or pod.runs_to_completion or pod.is_daemon or pod.surge_for:
         return False
