@@ -5,8 +5,7 @@ from datetime import datetime
 
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.health.verdict import Terms, judge
-from hooks.rotation.model.pods import Budget, Pod
-from hooks.rotation.model.reader import budgets_of
+from hooks.rotation.model.pods import Budget, Pod, budgets_selecting
 from hooks.rotation.model.verdicts import State
 from hooks.rotation.state.workloads import workloads_of
 from noderotation.forecast.model.engine.evictions import STILL_STARTING
@@ -37,7 +36,7 @@ def with_started_pods(fleet: Fleet, now: datetime) -> Fleet:
             unready = max(old.unready - 1, 0)
             controllers[workload.identity] = replace(old, ready=old.ready + 1, unready=unready)
     fleet = replace(fleet, pods=pods, controllers=controllers)
-    affected = {budget.key for budget in budgets_of(fleet, starting)}
+    affected = {e.key for pod in starting for e in budgets_selecting(fleet.pdbs_near((pod,)), pod)}
     budgets = (_recounted(fleet, e) if e.key in affected else e for e in fleet.disruption_budgets)
     return replace(fleet, disruption_budgets=tuple(budgets))
 
