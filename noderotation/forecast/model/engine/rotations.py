@@ -15,10 +15,10 @@ from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.policy.due import is_requested
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.active_rotations import ActiveRotation, active_rotations_of
+from noderotation.forecast.model.engine.attempts import MoveTerms, terms_of_move
 from noderotation.forecast.model.engine.hazards import without_unready_pods
 from noderotation.forecast.model.engine.lives import NodeLives
 from noderotation.forecast.model.engine.move_pace import MovablePods
-from noderotation.forecast.model.engine.move_terms import MoveTerms, terms_of_move
 from noderotation.forecast.model.engine.pool_model import PoolModel
 from noderotation.forecast.model.engine.simulated_node import (
     Attempt,
