@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import date, datetime
 from typing import NamedTuple
 
-from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.checks.may_start.candidate import PoolSituation, Situation
 from hooks.rotation.checks.may_start.start import pool_blocker
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Lane
@@ -38,6 +38,7 @@ class World(NamedTuple):
     events: EventQueue
     cluster: SimulatedCluster
     karpenter: KarpenterDrift
+    assumed: Assumptions
     pools: list[PoolModel]
 
 
@@ -49,14 +50,13 @@ class PoolModel:
         obs: Observation,
         policy: Policy,
         evidence: Evidence,
-        assumed: Assumptions,
         world: World,
         sync: Callable[[], None],
     ) -> None:
         self.obs = obs
         self.pool = obs.pool
         self.policy = policy
-        self.events, self.cluster, self.karpenter, self.all_pools = world
+        self.events, self.cluster, self.karpenter, assumed, self.all_pools = world
         self.all_pools.append(self)
         self._sync = sync
         self.state = SimulatedPool(obs, policy, self.events)
@@ -116,8 +116,16 @@ class PoolModel:
         return situation
 
     def blocker_in(self, lane: Lane) -> StartBlocker | None:
-        """Return why the lane can start no rotation."""
-        situation = self.state.pool_situation(lane.number)
+        """Return why the lane can start no rotation. These checks need no NodeClaims."""
+        pool = self.state.pool
+        situation = PoolSituation(
+            self.now,
+            pool,
+            self.policy,
+            lane=pool.lane(lane.number),
+            suspended=self.obs.settings.suspended,
+            still_drains=self.state.untracked_drain(),
+        )
         situation.timetable = self.timetable()
         return pool_blocker(situation)
 
