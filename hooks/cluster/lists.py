@@ -6,14 +6,28 @@ Only decisions use these lists. The checks before a write always read from the A
 from collections.abc import Callable, Collection, Sequence
 from typing import Any, NamedTuple
 
-from hooks.cluster.resources import NODECLAIMS, NODES, PODDISRUPTIONBUDGETS, PODS, Resource
+from hooks.cluster.resources import (
+    NODECLAIMS,
+    NODES,
+    PODDISRUPTIONBUDGETS,
+    PODS,
+    UNFINISHED,
+    Resource,
+)
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.pods import Controller
+from hooks.rotation.model.reader import LIST_LIMIT
+from hooks.rotation.model.selectors import Selector, format_selector
 from hooks.rotation.model.writes import (
+    CloseNode,
     DeleteRotatedClaim,
     DeleteUnusedClaim,
+    DeregisterNode,
+    PatchClaim,
+    ProtectNode,
     RestorePod,
     UndoRestarts,
+    UnprotectNode,
     Write,
 )
 
@@ -28,6 +42,13 @@ class ListQuery(NamedTuple):
     labels: str = ""
 
 
+def active_pods_query(
+    namespace: str | None, selector: Selector, most: int = LIST_LIMIT
+) -> ListQuery:
+    """Return the request for the unfinished Pods that match ``selector``."""
+    return ListQuery(PODS, most, namespace, UNFINISHED, format_selector(selector))
+
+
 class SharedLists:
     """The results of the list calls of one sync. A list that could not be read is not kept."""
 
@@ -35,6 +56,18 @@ class SharedLists:
         self._results: dict[ListQuery, tuple[Any, ...]] = {}
         self._controllers: dict[tuple[str, str, str], Controller | None] = {}
         self._cut: list[ListQuery] = []
+        self.is_request_stale = False
+        """Whether a lane has found that one of the request's objects is out of date."""
+        self.written: tuple[str, ...] = ()
+        """The names of the Nodes and NodeClaims that the earlier lanes have written to."""
+
+    def __contains__(self, query: ListQuery) -> bool:
+        """Return whether this sync has a result for ``query``."""
+        return query in self._results
+
+    def add(self, query: ListQuery, result: tuple[object, ...]) -> None:
+        """Keep a complete result for ``query`` that has been taken from a wider list."""
+        self._results[query] = result
 
     def read[Value](
         self, query: ListQuery, fetch: Callable[[], tuple[Value, ...]]
@@ -59,13 +92,21 @@ class SharedLists:
         return self._controllers[key]
 
     def forget_before(self, writes: Sequence[Write]) -> None:
-        """Drop everything if one of ``writes`` deletes a NodeClaim or a rollout, which changes Pods."""
-        if any(
-            isinstance(w, DeleteRotatedClaim | DeleteUnusedClaim | UndoRestarts | RestorePod)
-            for w in writes
-        ):
-            self._results.clear()
-            self._controllers.clear()
+        """Note what ``writes`` change. Drop everything if one of them changes Pods, as a drain does."""
+        for write in writes:
+            if isinstance(write, PatchClaim | DeleteRotatedClaim):
+                self.written += (write.claim,)
+            if isinstance(write, ProtectNode | UnprotectNode | DeregisterNode | CloseNode):
+                self.written += (write.node,)
+            if isinstance(
+                write, DeleteRotatedClaim | DeleteUnusedClaim | UndoRestarts | RestorePod
+            ):
+                self.forget_all()
+
+    def forget_all(self) -> None:
+        """Drop all lists and controllers."""
+        self._results.clear()
+        self._controllers.clear()
 
     def forget_evicted(self, uids: Collection[str]) -> None:
         """Take evicted Pods out of the lists. Otherwise each lane would list a large workload again."""

@@ -135,7 +135,7 @@ def _claims_that_go_back(view: View) -> Iterator[str]:
 def _keeps_closed(view: View, name: str, node: Node) -> bool:
     """Return whether the move of the named NodeClaim, or its return, keeps the Node closed."""
     try:
-        claim = remaining_claim(view.reader, name)
+        claim = remaining_claim(view.related, name)
         if claim is None:
             return False
         if claim.is_moving and node.name in claim.progress.closed:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 
-from hooks.rotation.checks.may_start.successor_pools import open_pools
+from hooks.rotation.checks.may_start.successor_pools import OpenPools
 from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import MoveState, Return, Returns
@@ -81,7 +81,7 @@ def with_expected_stop(fleet: Fleet, policy: Policy, claim: Claim, now: datetime
     if successor.deleting:
         reason = Reason.HOST_LEAVING
         cause = f"its successor, NodeClaim {successor.name}, is being deleted"
-    elif successor.pool not in open_pools(fleet, claim.pool, policy, fleet.policies, now):
+    elif successor.pool not in OpenPools(fleet, claim.pool, policy, fleet.policies, now):
         reason = Reason.HOST_OF_ANOTHER_POOL
         cause = reason.traits.meaning
     else:

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from hooks.cluster.errors import Unavailable
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reconcile import decide
@@ -57,7 +58,7 @@ class Server:
 @pytest.fixture
 def waiting() -> Server:
     server = Server(load(NODEPOOL, AWAITS_A_DAEMON))
-    assert len(server.reads()) == 6
+    assert server.reads() == ["get nodeclaims new", "list pods node-new", "list pods node-old"]
     return server
 
 
@@ -94,6 +95,29 @@ def test_a_change_that_the_request_lacks_prevents_the_decision_to_delete(waiting
     waiting.make_daemon_ready()
     waiting.live.objects[NODE]["node-new"]["spec"]["unschedulable"] = True
     assert "annotations" not in waiting.sync(after=2)
+
+
+@pytest.mark.parametrize("failing", ["get nodes", "get pods"])
+def test_a_copy_that_cannot_be_confirmed_prevents_the_decision_to_delete(
+    waiting: Server, failing: str
+) -> None:
+    def fail(verb: str, _name: str) -> None:
+        if verb == failing:
+            raise Unavailable("the connection was lost")
+
+    waiting.make_daemon_ready()
+    waiting.live.fault = fail
+    with pytest.raises(Unavailable):
+        waiting.sync(after=2)
+
+
+def test_a_move_evicts_nothing_for_a_successor_that_only_the_request_shows() -> None:
+    server = Server(load(NODEPOOL, "overtaken-sync-evicts-nothing"))
+    server.live.fault = lambda _verb, _name: None
+    server.live.objects[NODE]["node-new"]["spec"]["unschedulable"] = True
+    server.sync()
+    assert (server.step, server.hook.decided[-1].detail) == (Step.STOP_MOVE, "HostUnschedulable")
+    assert not any("evict" in write for write in server.live.writes)
 
 
 def _second_lane_after_a_canary() -> Run:
