@@ -29,7 +29,7 @@ from hooks.cluster.history import HistoryApi
 from hooks.cluster.preflight import is_ready, preflight
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.sweep import sweep_stale
-from hooks.cluster.verbs import Api, ApiClient
+from hooks.cluster.verbs import ApiClient
 from hooks.cluster.wake_up import wake_metacontroller
 from hooks.customize import nodepool as customize_nodepool
 from hooks.customize import rotationpolicy as customize_rotationpolicy
@@ -116,14 +116,14 @@ def build_hook_app(
     )
 
 
-def _pools_if_readable(api: Api, settings: Settings) -> tuple[Pool, ...]:
+def _pools_if_readable(api: ApiClient, settings: Settings) -> tuple[Pool, ...]:
     # The rest of a policy's status must not depend on this read.
     with suppress(ClusterError):
         return ApiReader(api, settings.namespace).pools()
     return ()
 
 
-def _history_clients(connection: Connection, seconds: float) -> tuple[Api, HistoryApi]:
+def _history_clients(connection: Connection, seconds: float) -> tuple[ApiClient, HistoryApi]:
     limited = connection.within(time.monotonic() + seconds)
     return ApiClient(limited), HistoryApi(limited)
 

@@ -25,7 +25,7 @@ from hooks import names
 from hooks.admission.memory import DenialMemory
 from hooks.admission.reading import EvictionReader
 from hooks.admission.response import render
-from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
+from hooks.cluster.drain import DrainApiClient, event_body, send_deployment_patch
 from hooks.cluster.errors import ClusterError, Conflict, OutOfTime, Refused
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.patches import build_patch
@@ -59,7 +59,7 @@ class EvictionReview:
 
     settings: Settings
     # Takes a deadline on the monotonic clock, and returns an API client whose calls all end by then.
-    within: Callable[[float], DrainApi]
+    within: Callable[[float], DrainApiClient]
     # Read once for each request.
     clock: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
     counts: EvictionMetrics = field(default_factory=EvictionMetrics)

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final
 
-from hooks.cluster.drain import DrainApi
+from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.errors import ClusterError, OutOfTime
 from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.responses import Json
@@ -43,11 +43,11 @@ CLAIMS_READ_TIMEOUT: Final = 0.5
 class EvictionReader:
     """A reader that fetches the objects for one eviction from the API server."""
 
-    api: DrainApi
+    api: DrainApiClient
     # The raw JSON of the most recently read Pod and Deployment, which is needed to patch them.
     pod: Json = field(default_factory=dict)
     deployment: Json = field(default_factory=dict)
-    _claims_api: DrainApi | None = None
+    _claims_api: DrainApiClient | None = None
 
     def read_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
         """Read the object or the list that ``wanted`` names from the API server.

@@ -8,7 +8,7 @@ requests.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Final, Protocol, override
+from typing import Final
 
 from hooks import names
 from hooks.cluster.connection import PAGE_SIZE
@@ -23,87 +23,46 @@ from hooks.cluster.resources import (
     event_resource_of,
 )
 from hooks.cluster.responses import Json
-from hooks.cluster.verbs import ApiClient, BaseClient, TimedApi
+from hooks.cluster.verbs import ApiClient, BaseClient
 from hooks.drain.writes import DeploymentEvent, PatchDeployment
 
 MAX_LISTED: Final = PAGE_SIZE
 """The most objects that a list returns. The lists are about a Deployment with one replica, or one Node."""
 
 
-class DrainApi(TimedApi, Protocol):
-    """The API calls that noderotation uses to restart a Deployment instead of evicting its Pod."""
-
-    def get_pod(self, namespace: str, name: str) -> Json | None:
-        """Return the named Pod, or None if it does not exist."""
+class DrainApiClient(BaseClient):
+    """Sends the API calls with which noderotation restarts a Deployment instead of evicting its Pod."""
 
     def get_replicaset(self, namespace: str, name: str) -> Json | None:
         """Return the named ReplicaSet, or None if it does not exist."""
+        return self._get(REPLICASETS, name, namespace)
 
     def get_deployment(self, namespace: str, name: str) -> Json | None:
         """Return the named Deployment, or None if it does not exist."""
-
-    def get_node(self, name: str) -> Json | None:
-        """Return the named Node, or None if it does not exist."""
+        return self._get(DEPLOYMENTS, name, namespace)
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
         """Return the first :data:`MAX_LISTED` Pods of a namespace that have all of the given labels."""
+        selector = ",".join(f"{key}={value}" for key, value in labels.items())
+        api = ApiClient(self.connection)
+        return list(api.list_all(PODS, most=MAX_LISTED, namespace=namespace, labels=selector))
 
     def list_running_pods(self, namespace: str, selector: str, most: int) -> list[Json]:
         """Return the first ``most`` Pods of a namespace that are running and match the label selector."""
+        api = ApiClient(self.connection)
+        return list(
+            api.list_all(PODS, "status.phase=Running", most, namespace=namespace, labels=selector)
+        )
 
     def get_volume_claim(self, namespace: str, name: str) -> Json | None:
         """Return the named PersistentVolumeClaim, or None if it does not exist."""
+        return self._get(PERSISTENTVOLUMECLAIMS, name, namespace)
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
         """Return the Events about the Node called ``name`` whose ``reason`` field equals ``reason``.
 
         Events are matched by Node name, so they may be about an earlier Node with the same name.
         """
-
-    def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
-        """Apply a JSON Patch to a Deployment and return the patched Deployment.
-
-        Raise NotFound if the Deployment does not exist. Raise Conflict if the patch cannot be
-        applied, for example because a ``test`` operation fails or a path is missing.
-        """
-
-    def patch_pod(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
-        """Apply a JSON Patch to a Pod, with the same result and errors as :meth:`patch_deployment`."""
-
-    def create_event(self, namespace: str, body: Json) -> bool:
-        """Create an Event. Return False if an Event with the same name already exists."""
-
-
-class DrainApiClient(BaseClient, DrainApi):
-    """Sends the API calls of the graceful drain to a real API server."""
-
-    @override
-    def get_replicaset(self, namespace: str, name: str) -> Json | None:
-        return self._get(REPLICASETS, name, namespace)
-
-    @override
-    def get_deployment(self, namespace: str, name: str) -> Json | None:
-        return self._get(DEPLOYMENTS, name, namespace)
-
-    @override
-    def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
-        selector = ",".join(f"{key}={value}" for key, value in labels.items())
-        api = ApiClient(self.connection)
-        return list(api.list_all(PODS, most=MAX_LISTED, namespace=namespace, labels=selector))
-
-    @override
-    def list_running_pods(self, namespace: str, selector: str, most: int) -> list[Json]:
-        api = ApiClient(self.connection)
-        return list(
-            api.list_all(PODS, "status.phase=Running", most, namespace=namespace, labels=selector)
-        )
-
-    @override
-    def get_volume_claim(self, namespace: str, name: str) -> Json | None:
-        return self._get(PERSISTENTVOLUMECLAIMS, name, namespace)
-
-    @override
-    def list_node_events(self, name: str, reason: str) -> list[Json]:
         node_selector = f"involvedObject.kind=Node,involvedObject.name={escape_field_value(name)}"
         fields = f"{node_selector},reason={reason}"
         return list(
@@ -112,13 +71,13 @@ class DrainApiClient(BaseClient, DrainApi):
             )
         )
 
-    @override
     def patch_pod(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
+        """Apply a JSON Patch to a Pod, with the same result and errors as :meth:`patch_deployment`."""
         with self.connection.count("patch", PODS):
             return self.connection.patch(PODS.object_path(name, namespace), ops, ask=False)
 
 
-def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json) -> None:
+def send_deployment_patch(api: DrainApiClient, write: PatchDeployment, observed: Json) -> None:
     """Patch a Deployment with ``write.annotations``, and restart it if ``write.restarted_at`` is set.
 
     The restart works like ``kubectl rollout restart`` with that timestamp. ``observed`` is the

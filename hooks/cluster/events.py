@@ -11,12 +11,12 @@ graceful drains, and :mod:`hooks.rotation` decides which rotation Events to emit
 from collections.abc import Container, Iterable
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import Final, Protocol
+from typing import Final
 
 from hooks import names
 from hooks.cluster.errors import ClusterError, OutOfTime, Unavailable
 from hooks.cluster.responses import Json
-from hooks.cluster.verbs import EVENT_TIMEOUT, TimedApi
+from hooks.cluster.verbs import EVENT_TIMEOUT, BaseClient
 from hooks.lru import LRUCache
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
@@ -32,13 +32,6 @@ MAX_EVENTS_PER_SYNC: Final = 20
 """The maximum number of Events that a sync creates after its writes. The next sync creates the rest."""
 WARNING_INTERVAL: Final = timedelta(hours=20)
 """The least time between two Warnings with the same topic. Each day's window must get its Warning."""
-
-
-class EventApi(TimedApi, Protocol):
-    """The part of :class:`hooks.cluster.verbs.Api` that :class:`EventRecorder` needs to create Events."""
-
-    def create_event(self, namespace: str, body: Json) -> bool:
-        """Create an Event. Return False if an Event with the same name already exists."""
 
 
 class EventCache:
@@ -116,7 +109,7 @@ class EventRecorder:
     caller updates Prometheus counters such as the number of completed rotations.
     """
 
-    def __init__(self, api: EventApi, cache: EventCache) -> None:
+    def __init__(self, api: BaseClient, cache: EventCache) -> None:
         self._api = api
         self._cache = cache
         self.counted: set[str] = set()
@@ -152,7 +145,7 @@ class EventRecorder:
         except OutOfTime:
             return
 
-    def _record(self, api: EventApi, event: EmitEvent) -> bool:
+    def _record(self, api: BaseClient, event: EmitEvent) -> bool:
         """Create the Event, as a Normal one if it repeats a Warning. Return False if the API call fails."""
         if event.name in self._cache:
             return True
@@ -164,7 +157,7 @@ class EventRecorder:
             self._cache.remember_warning(event)
         return succeeded
 
-    def _create(self, api: EventApi, body: Json) -> bool:
+    def _create(self, api: BaseClient, body: Json) -> bool:
         """Create an Event from the manifest ``body``, and return False only if the API call fails.
 
         Return True without an API call if the cache shows that the Event exists, was rejected, or must

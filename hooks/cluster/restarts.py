@@ -15,7 +15,7 @@ from hooks.cluster.patches import patch_between, update_map
 from hooks.cluster.reader import if_allowed
 from hooks.cluster.resources import DEPLOYMENTS, REPLICASETS
 from hooks.cluster.responses import Json
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.drain.undo import plan_undo
 from hooks.protocol.apps import parse_deployment, parse_replica_set
 from hooks.protocol.core import parse_pod_leniently
@@ -47,7 +47,7 @@ class Restart:
         return patch_between(deployment, wanted)
 
 
-def find_restarts(api: Api, node: str, uids: Collection[str] = ()) -> Iterator[Restart]:
+def find_restarts(api: ApiClient, node: str, uids: Collection[str] = ()) -> Iterator[Restart]:
     """Yield each restart that is to replace a Pod on the Node, or one of ``uids``."""
     deployments: dict[tuple[str, str], list[Pod]] = {}
     for obj in api.list_pods_on(node):
@@ -61,7 +61,7 @@ def find_restarts(api: Api, node: str, uids: Collection[str] = ()) -> Iterator[R
             yield restart
 
 
-def _restart_of(api: Api, namespace: str, name: str, pods: list[Pod]) -> Restart | None:
+def _restart_of(api: ApiClient, namespace: str, name: str, pods: list[Pod]) -> Restart | None:
     deployment = api.get_one(DEPLOYMENTS, name, namespace)
     if deployment is None:
         return None

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 
 from hooks import names
-from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
+from hooks.cluster.drain import DrainApiClient, event_body, send_deployment_patch
 from hooks.cluster.errors import Conflict, NotFound, OutOfTime
 from hooks.cluster.events import EVENT_CACHE_SIZE, EVENT_RETRY_SYNCS, EventCache, EventRecorder
 from hooks.cluster.parsing import parse_api_object, parse_optional
@@ -37,7 +37,7 @@ class DeploymentSync:
 
     settings: Settings
     # Takes a deadline on the monotonic clock, and returns an API client whose calls all end by then.
-    within: Callable[[float], DrainApi]
+    within: Callable[[float], DrainApiClient]
     # The clock is read once for each request.
     clock: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
     counts: RolloutMetrics = field(default_factory=RolloutMetrics)
@@ -68,7 +68,7 @@ class DeploymentSync:
         return render(step)
 
     def _confirm_and_apply(
-        self, deployment: Deployment, terms: DrainContext, api: DrainApi, request_id: str
+        self, deployment: Deployment, terms: DrainContext, api: DrainApiClient, request_id: str
     ) -> Step:
         """Restart the Deployment as the eviction webhook requested, or report how that restart ended.
 
@@ -99,7 +99,7 @@ class DeploymentSync:
         return step
 
     def _report_start(
-        self, step: Step, applied_patch: PatchDeployment, api: DrainApi, request_id: str
+        self, step: Step, applied_patch: PatchDeployment, api: DrainApiClient, request_id: str
     ) -> None:
         since = dict(applied_patch.annotations)[names.DRAIN_ROLLED_FOR] or ""
         self.log.log_rollout_started(
@@ -127,7 +127,7 @@ class DeploymentSync:
         return first_key == ending.key
 
     def _report_ending(
-        self, name: str, step: Step, ending: Ending, api: DrainApi, request_id: str
+        self, name: str, step: Step, ending: Ending, api: DrainApiClient, request_id: str
     ) -> None:
         """Report the result of a Deployment's rollout with an Event, a metric and a log line."""
         # This runs before the hook response removes the `restarted-at` annotation.
@@ -142,7 +142,7 @@ class DeploymentSync:
             self.log.log_rollout_ended(name, step.stage, ending.outcome, ending.took, request_id)
 
 
-def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod | None:
+def _read_remaining_pod(deployment: Deployment, api: DrainApiClient) -> RemainingPod | None:
     """Return the Deployment's first ready Pod and its Node, to check that a rollout left the draining Node.
 
     If all Pods are terminating, return the Pod whose eviction caused the rollout, if it still exists.

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.cluster.errors import ClusterError
-from hooks.cluster.verbs import EVENT_TIMEOUT, Api
+from hooks.cluster.verbs import EVENT_TIMEOUT, ApiClient
 from hooks.protocol.heartbeat import FIELD, Heartbeat
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY
 from hooks.rotation.model.durations import ALWAYS, format_timestamp
@@ -24,7 +24,7 @@ class HeartbeatWriter:
     def __init__(self) -> None:
         self._tried_at = ALWAYS
 
-    def renew(self, heartbeat: Heartbeat | None, api: Api, now: datetime) -> None:
+    def renew(self, heartbeat: Heartbeat | None, api: ApiClient, now: datetime) -> None:
         """Write ``now`` if the heartbeat in the request is a minute old. A failure is ignored."""
         if heartbeat is None or abs(now - (heartbeat.at or ALWAYS)) < DEFAULT_RESYNC_DELAY:
             return

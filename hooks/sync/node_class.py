@@ -11,7 +11,7 @@ from structlog import get_logger
 from hooks import names
 from hooks.cluster.errors import ClusterError, NotServed, Refused
 from hooks.cluster.resources import EC2NODECLASSES
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import resolve_governance
 
@@ -19,7 +19,7 @@ _IN_PLACE: Final = "ReplaceRootVolume"
 _TIMEOUT: Final = 2.0
 
 
-def node_class_changes(obs: Observation, api: Api) -> dict[str, str | None]:
+def node_class_changes(obs: Observation, api: ApiClient) -> dict[str, str | None]:
     """Return the change that brings ``patches-in-place`` up to date. No lane may act before it is stored."""
     pool = obs.pool
     found = ""

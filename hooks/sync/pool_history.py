@@ -12,7 +12,7 @@ from hooks.cluster.errors import Conflict, NotFound, NotServed, Refused
 from hooks.cluster.history import HistoryApi
 from hooks.cluster.parsing import parse_named, parse_optional
 from hooks.cluster.responses import Json
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.history.coverage import LONG_SILENCE
 from hooks.history.ledger import Ledger
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
@@ -34,7 +34,7 @@ _MAX_EVENTS: Final = 50
 class Clients:
     """The API clients for one round of history work. Both have the same deadline."""
 
-    api: Api
+    api: ApiClient
     history: HistoryApi
     on_create: Callable[[], None]
     """Called for each record that this process creates."""
@@ -90,7 +90,7 @@ class PoolHistory:
         if refusal is not None:
             raise refusal
 
-    def _confirm_ends(self, api: Api, now: datetime) -> None:
+    def _confirm_ends(self, api: ApiClient, now: datetime) -> None:
         ledger = self.ledger
         if ledger.ended_halt():
             ledger.confirm_resume(self._read_pool(api), now)
@@ -108,7 +108,7 @@ class PoolHistory:
             events = _events_about(api, uid) if is_vague else []
             ledger.conclude(uid, [(str(e.get("reason")), str(e.get("note"))) for e in events])
 
-    def _read_pool(self, api: Api) -> Pool | None:
+    def _read_pool(self, api: ApiClient) -> Pool | None:
         found = api.get_nodepool(self.ledger.pool)
         return parse_optional(parse_nodepool, f"NodePool {self.ledger.pool}", found)
 
@@ -148,7 +148,7 @@ def _parse_claim(found: Json) -> Claim:
     return parse_named(parse_nodeclaim, "NodeClaim", found)
 
 
-def _reported_returns(api: Api, uid: str, claim: str) -> list[Return]:
+def _reported_returns(api: ApiClient, uid: str, claim: str) -> list[Return]:
     """Return the time and the cause of each return that still has its Event."""
     return [
         Return(claim, "", at, cause=cause_in_returned_event(str(event.get("note"))))
@@ -157,7 +157,7 @@ def _reported_returns(api: Api, uid: str, claim: str) -> list[Return]:
     ]
 
 
-def _events_about(api: Api, uid: str, *selectors: str) -> list[Json]:
+def _events_about(api: ApiClient, uid: str, *selectors: str) -> list[Json]:
     """Return the Events about a NodeClaim, or nothing without the permission."""
     fields = ",".join((f"regarding.uid={resources.escape_field_value(uid)}", *selectors))
     with suppress(Refused):

@@ -8,7 +8,7 @@ rejected as a conflict. Meanwhile, the sync that can make progress would have to
 from collections.abc import Iterable
 from typing import Final
 
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.lru import LRUCache
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.nodepool import Pool
@@ -27,7 +27,7 @@ class SupersededRequests:
         if pool.resource_version and any(decision.annotations for decision in decisions):
             self._versions.put(pool.uid, pool.resource_version)
 
-    def is_superseded(self, pool: Pool, api: Api) -> bool:
+    def is_superseded(self, pool: Pool, api: ApiClient) -> bool:
         """Return whether ``pool`` was answered before and has changed on the API server since.
 
         That change makes Metacontroller send another request. If the earlier response was lost, the

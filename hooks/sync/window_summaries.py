@@ -11,7 +11,7 @@ from hooks.cluster import resources
 from hooks.cluster.errors import ClusterError, NotServed, Refused
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.reader import ApiReader
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.history.model import Incident, RotationRecord
 from hooks.history.window_summary import ClosedWindow, summary_event, window_to_summarize
 from hooks.notify.notifier import Notifier
@@ -35,7 +35,7 @@ RETRY_DELAY: Final = timedelta(seconds=15)
 class WindowSummaries:
     """Creates one WindowSummary Event for each window in which something happened, and announces it."""
 
-    within: Callable[[float], Api]
+    within: Callable[[float], ApiClient]
     notifier: Notifier
     settings: Settings
     events: EventCache = field(default_factory=EventCache)
@@ -64,7 +64,7 @@ class WindowSummaries:
         return None if window.event_name in self.events else RETRY_DELAY
 
     def _read_present(
-        self, api: Api, request: PolicyRequest, window: ClosedWindow, now: datetime
+        self, api: ApiClient, request: PolicyRequest, window: ClosedWindow, now: datetime
     ) -> Present | None:
         """Return the state of the window's NodePools, or None if it cannot be read in a short time."""
         reader = ApiReader(api, self.settings.namespace).briefly()
@@ -84,7 +84,7 @@ class WindowSummaries:
             by_pool[pool.name] = present_of(view, affected_workloads(view))
         return combine(by_pool, now)
 
-    def _read_incidents(self, api: Api, window: ClosedWindow) -> list[Incident]:
+    def _read_incidents(self, api: ApiClient, window: ClosedWindow) -> list[Incident]:
         incidents: list[Incident] = []
         for pool in window.pools if self.settings.history else ():
             with suppress(Refused, NotServed, ShapeError):
@@ -93,7 +93,7 @@ class WindowSummaries:
         return incidents
 
     def _read_records(
-        self, api: Api, window: ClosedWindow, now: datetime
+        self, api: ApiClient, window: ClosedWindow, now: datetime
     ) -> list[RotationRecord] | None:
         if not self.settings.history:
             return None

@@ -6,7 +6,7 @@ from typing import override
 import pytest
 
 from hooks.cluster.lists import SharedLists
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.holds import RunQueries
 from hooks.rotation.model.observation import Observation
@@ -81,7 +81,7 @@ def test_a_write_in_each_pass_is_no_idling(monkeypatch: pytest.MonkeyPatch) -> N
     def chatter(
         self: NodePoolSync,
         obs: Observation,
-        api: Api,
+        api: ApiClient,
         request_id: str,
         shared: SharedLists,
         run_queries: RunQueries,

@@ -15,7 +15,7 @@ from hooks.cluster import reader
 from hooks.cluster.errors import ClusterError, OutOfTime, Refused
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.reader import ApiReader
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.protocol.core import parse_pod_leniently
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.decision import Decision, Step
@@ -60,7 +60,7 @@ class Case:
             def decide_and_apply(
                 self,
                 obs: Observation,
-                api: Api,
+                api: ApiClient,
                 request_id: str,
                 shared: SharedLists,
                 run_queries: RunQueries,

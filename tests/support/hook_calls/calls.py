@@ -12,7 +12,7 @@ from structlog.testing import capture_logs
 from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.lists import SharedLists
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision
@@ -54,7 +54,7 @@ class Watched(NodePoolSync):
     def decide_and_apply(
         self,
         obs: Observation,
-        api: Api,
+        api: ApiClient,
         request_id: str,
         shared: SharedLists,
         run_queries: RunQueries,

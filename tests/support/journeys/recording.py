@@ -10,7 +10,7 @@ from typing import Final, override
 from hooks import names
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.reader import ApiReader
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.holds import RunQueries
 from hooks.rotation.model.observation import Observation
@@ -98,7 +98,7 @@ class Noted(NodePoolSync):
     def decide_and_apply(
         self,
         obs: Observation,
-        api: Api,
+        api: ApiClient,
         request_id: str,
         shared: SharedLists,
         run_queries: RunQueries,

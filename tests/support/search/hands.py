@@ -31,14 +31,17 @@ from hooks.cluster.resources import (
     WEBHOOK_CONFIGURATIONS,
     Resource,
 )
+from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector, matches
+from noderotation.simulator.cluster.store import kinds
+from noderotation.simulator.cluster.store.queryselectors import matcher_from
 from tests.support.api.live import POD, Json
 from tests.support.objects.rollouts import SINGLE, owners
-from tests.support.objects.workloads import APP, app_of, replica_sets
+from tests.support.objects.workloads import replica_sets
 from tests.support.objects.world import workload
 from tests.support.search.clock import time_at
 from tests.support.search.deployments import REPLICA_SET, replica_set_of
@@ -99,8 +102,8 @@ def _with_patch(old: Thing, patch: str) -> Thing:
         raise Conflict(str(error)) from error
 
 
-class Hands:
-    """Implements :class:`hooks.cluster.verbs.Api`."""
+class Hands(ApiClient):
+    """Makes the client's calls on one state, without a connection."""
 
     def __init__(self, state: State) -> None:
         self._state = state
@@ -118,10 +121,12 @@ class Hands:
         found: Thing | None = part_of(self._state, (group, name))
         return found
 
+    @override
     def within(self, deadline: float) -> Self:
         del deadline
         return self
 
+    @override
     def briefly(self, seconds: float) -> Self:
         del seconds
         return self
@@ -136,25 +141,31 @@ class Hands:
         jobs = tuple(p for p in self.whole("jobs") if p.obj["spec"]["nodeName"] == node)
         return RESIDENTS.get(node, ()) + landed + own + apps + jobs
 
+    @override
     def get_nodepool(self, name: str) -> Json | None:
         pool = self.whole("pool")
         return pool.obj if pool is not None and pool.name == name else None
 
+    @override
     def get_nodeclaim(self, name: str) -> Json | None:
         found = self.one("claims", name)
         return found.obj if found is not None else None
 
+    @override
     def get_node(self, name: str) -> Json | None:
         found = self.one("nodes", name)
         return found.obj if found is not None else None
 
+    @override
     def get_pod(self, namespace: str, name: str) -> Json | None:
         found = self.one("pods" if namespace == names.NAMESPACE else "apps", name)
         return found.obj if found is not None else None
 
+    @override
     def list_pods_on(self, node: str) -> list[Json]:
         return [pod.obj for pod in self.residents(node)]
 
+    @override
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         if kind in {DAEMONSETS, JOBS, WEBHOOK_CONFIGURATIONS}:
             return None
@@ -169,6 +180,7 @@ class Hands:
         known = replica_sets(pod.obj for pod in self.whole("apps")) | _OWNERS[kind.plural]
         return known.get(f"{namespace}/{name}")
 
+    @override
     def list_all(
         self,
         kind: Resource,
@@ -184,7 +196,8 @@ class Hands:
             ]
         if labels:
             assert kind.plural == POD
-            return [pod.obj for pod in self.whole("apps") if labels == f"{APP}={app_of(pod.obj)}"]
+            selector = matcher_from(kinds.PODS, labels, "")
+            return [pod.obj for pod in self.whole("apps") if selector.matches(pod.obj)]
         assert most is not None
         if kind is NODEPOOLS:
             return [pool.obj for pool in [self.whole("pool")] if pool is not None]
@@ -203,22 +216,27 @@ class Hands:
             raise NotFound("it is gone")
         return _with_patch(found, json.dumps(ops))
 
+    @override
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
         made = self._patched(self.one("claims", name), ops)
         self.effect = Effect(claim=made)
         return made.obj
 
+    @override
     def patch_nodepool(self, name: str, ops: Sequence[Json]) -> Json:
         raise AssertionError(f"a rotation has patched NodePool {name}: {ops}")
 
+    @override
     def patch_policy_status(self, name: str, ops: Sequence[Json]) -> Json:
         raise AssertionError(f"a rotation has patched RotationPolicy {name}: {ops}")
 
+    @override
     def patch_node(self, name: str, ops: Sequence[Json], *, dry_run: bool = False) -> Json:
         made = self._patched(self.one("nodes", name), ops)
         self.effect = None if dry_run else Effect(node=made)
         return made.obj
 
+    @override
     def patch_pod(
         self, namespace: str, name: str, ops: Sequence[Json], *, dry_run: bool = False
     ) -> Json:
@@ -229,6 +247,7 @@ class Hands:
             self.effect = replace(earlier, patched_pods=(*earlier.patched_pods, made))
         return made.obj
 
+    @override
     def evict_pod(
         self, namespace: str, name: str, *, uid: str, dry_run: bool = False, can_wait: bool = False
     ) -> str:
@@ -245,12 +264,14 @@ class Hands:
             self.effect = replace(earlier, evicted_pods=(*earlier.evicted_pods, found))
         return "the graceful drain restarts the Deployment" if is_denied(found) else ""
 
+    @override
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
         assert (namespace, name) == ("default", SINGLE)
         made = self._patched(self.whole("deployment"), ops)
         self.effect = Effect(deployment=made)
         return made.obj
 
+    @override
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
         found = self.one("claims", name)
         if found is None:
@@ -261,6 +282,7 @@ class Hands:
         now = time_at(self.whole("phase"), self.whole("seconds"))
         self.effect = Effect(claim=going(found, now), deletes=True)
 
+    @override
     def delete_pod(
         self,
         namespace: str,
@@ -285,6 +307,7 @@ class Hands:
         )
         self.effect = Effect(deleted_pod=found) if is_placeholder else Effect(deleted_app=found)
 
+    @override
     def create_event(self, namespace: str, body: Json) -> bool:
         name = body["metadata"]["name"]
         if any(name == known for known, *_ in self.whole("events")):

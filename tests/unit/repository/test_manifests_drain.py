@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 import yaml
 
 from hooks import names
+from hooks.cluster.drain import DrainApiClient
 from tests.support.checkout import ROOT
 from tests.support.repository.manifest_files import (
     ADMISSION,
@@ -342,12 +343,8 @@ def granted(role: str) -> set[tuple[str, str, str]]:
 
 
 def test_the_rights_of_the_drain_are_those_that_its_verbs_need() -> None:
-    tree = ast.parse((ROOT / "hooks" / "cluster" / "drain.py").read_text())
-    (api,) = [
-        node for node in tree.body if isinstance(node, ast.ClassDef) and node.name == "DrainApi"
-    ]
-    declared = {node.name for node in api.body if isinstance(node, ast.FunctionDef)}
-    assert declared - {"within", "briefly"} == VERBS.keys()
+    declared = {name for name in dir(DrainApiClient) if not name.startswith("_")}
+    assert declared - {"connection", "within", "briefly"} == VERBS.keys()
 
 
 def test_each_server_is_granted_what_it_names_and_no_more() -> None:

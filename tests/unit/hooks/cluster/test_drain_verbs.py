@@ -10,7 +10,7 @@ import pytest
 
 from hooks import names
 from hooks.cluster.connection import Connection
-from hooks.cluster.drain import DrainApi, DrainApiClient, event_body, send_deployment_patch
+from hooks.cluster.drain import DrainApiClient, event_body, send_deployment_patch
 from hooks.cluster.errors import Conflict, NotFound, OutOfTime, Refused
 from hooks.cluster.responses import Json
 from hooks.drain.model import Deployment
@@ -51,8 +51,7 @@ def test_these_verbs_and_no_others() -> None:
 
 
 def test_they_are_the_port_that_hooks_use(verbs: DrainApiClient) -> None:
-    api: DrainApi = verbs
-    assert api.within(math.inf) == verbs
+    assert verbs.within(math.inf) == verbs
     at = replace(verbs, connection=replace(verbs.connection, clock=lambda: 100.0))
     assert at.briefly(2.0).connection.deadline == 102.0
     assert at.within(101.0).briefly(2.0).connection.deadline == 101.0

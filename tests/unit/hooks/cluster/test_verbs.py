@@ -19,7 +19,7 @@ from hooks.cluster.errors import (
 )
 from hooks.cluster.resources import PODDISRUPTIONBUDGETS
 from hooks.cluster.responses import UNKNOWN_KIND_MESSAGE, Json
-from hooks.cluster.verbs import Api, ApiClient
+from hooks.cluster.verbs import ApiClient
 from tests.support.api.standin import NOT_SERVED, StandIn, status_of
 from tests.support.api.things import EVENT
 
@@ -64,8 +64,7 @@ def test_these_verbs_and_no_others() -> None:
 
 
 def test_they_are_the_port_that_passes_use(verbs: ApiClient) -> None:
-    api: Api = verbs
-    assert api.within(math.inf) == ApiClient(verbs.connection)
+    assert verbs.within(math.inf) == ApiClient(verbs.connection)
 
 
 def test_one_object_each(server: StandIn, verbs: ApiClient) -> None:

@@ -9,7 +9,7 @@ from datetime import timedelta
 import pytest
 
 from hooks.cluster.history import HistoryApi
-from hooks.cluster.verbs import Api
+from hooks.cluster.verbs import ApiClient
 from hooks.history import ledger as ledger_module
 from hooks.history import model
 from hooks.history.blockers import Blockers
@@ -239,7 +239,7 @@ def test_the_records_are_listed_again_only_when_one_may_have_to_be_deleted() -> 
 def test_a_sync_does_not_wait_for_history_work_that_hangs() -> None:
     hanging, released = threading.Event(), threading.Event()
 
-    def connect(_seconds: float) -> tuple[Api, HistoryApi]:
+    def connect(_seconds: float) -> tuple[ApiClient, HistoryApi]:
         hanging.set()
         released.wait()
         raise SystemExit
