@@ -261,6 +261,7 @@ def test_the_placeholder_has_room_for_the_replacement_of_a_pod_that_was_shrunk(
 def test_a_kubelet_that_cannot_resize_pods_causes_no_read_of_their_templates() -> None:
     run = shrunk(scene.pending(), generation=None)
     run.cluster.objects[NODE]["node-old"]["status"]["nodeInfo"] = {"kubeletVersion": "v1.32.9-eks"}
+    run.cluster.touch(run.cluster.objects[NODE]["node-old"])
     assert placeholder_cpu(run) == "250m"
     assert not [read for read in run.cluster.reads if "replicasets" in read]
 
