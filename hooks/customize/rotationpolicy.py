@@ -13,6 +13,7 @@ import re
 from typing import Final
 
 from hooks import names
+from hooks.protocol.placement import selector_json
 from hooks.protocol.policy_request import parse_policy_customize
 from hooks.rotation.model.selectors import Selector
 
@@ -43,16 +44,7 @@ def _nodepool_rule(selector: Selector | None) -> dict[str, object]:
     keys = [*dict(selector.match_labels), *(each.key for each in selector.match_expressions)]
     if not all(map(_has_valid_prefix, keys)):
         return rule
-    label_selector: dict[str, object] = {}
-    if selector.match_labels:
-        label_selector["matchLabels"] = dict(selector.match_labels)
-    if selector.match_expressions:
-        label_selector["matchExpressions"] = [
-            {"key": expression.key, "operator": expression.operator}
-            | ({"values": list(expression.values)} if expression.values else {})
-            for expression in selector.match_expressions
-        ]
-    if label_selector:
+    if label_selector := selector_json(selector):
         rule["labelSelector"] = label_selector
     return rule
 

@@ -155,6 +155,21 @@ class TrackedNode:
     gone_at: datetime | None = None
     """When the NodeClaim was found to be gone. The entry stays until its record has been written."""
 
+    def facts(self, uid: str, age_seconds: int | None = None) -> NodeFacts:
+        """Return the node as a record describes it."""
+        return NodeFacts(
+            self.node_claim,
+            uid,
+            self.name,
+            self.image_id,
+            self.instance_type,
+            self.zone,
+            self.capacity_type,
+            self.created_at,
+            self.expires_at,
+            age_seconds,
+        )
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class Interval:

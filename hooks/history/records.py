@@ -69,20 +69,13 @@ def describe_forced_pods(pods: Sequence[str]) -> str:
 
 
 def _facts(uid: str, node: TrackedNode, ended: datetime) -> NodeFacts:
-    created = node.created_at
-    return NodeFacts(
-        node.node_claim,
-        # A rotation that the Go controller began does not store the UID, so its entry uses the name.
-        "" if uid == node.node_claim else uid,
-        node.name,
-        node.image_id,
-        node.instance_type,
-        node.zone,
-        node.capacity_type,
-        created,
-        node.expires_at,
-        None if created is None else max(int((ended - created).total_seconds()), 0),
-    )
+    # A rotation that the Go controller began does not store the UID, so its entry uses the name.
+    if uid == node.node_claim:
+        uid = ""
+    if node.created_at is None:
+        return node.facts(uid)
+    age = int((ended - node.created_at).total_seconds())
+    return node.facts(uid, max(age, 0))
 
 
 def _with_attempt(record: RotationRecord, attempt: Attempt) -> RotationRecord:

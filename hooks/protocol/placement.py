@@ -38,6 +38,20 @@ def selector(shape: SelectorShape | None) -> Selector | None:
     )
 
 
+def selector_json(value: Selector) -> dict[str, object]:
+    """Return a label selector as Kubernetes writes it, without the members that are empty."""
+    fields: dict[str, object] = {}
+    if value.match_labels:
+        fields["matchLabels"] = dict(value.match_labels)
+    if value.match_expressions:
+        fields["matchExpressions"] = [
+            {"key": each.key, "operator": each.operator}
+            | ({"values": list(each.values)} if each.values else {})
+            for each in value.match_expressions
+        ]
+    return fields
+
+
 def node_terms(required: NodeTerms | None) -> tuple[tuple[Requirement, ...], ...]:
     """Convert a required node affinity to tuples of requirements, one tuple for each node selector term.
 
@@ -155,19 +169,18 @@ def host_ports(spec: PodSpec) -> tuple[HostPort, ...]:
     key: Literal["containerPort", "hostPort"] = (
         "containerPort" if spec.get("hostNetwork") else "hostPort"
     )
-    return tuple(
-        HostPort(
-            number, port.get("protocol") or "TCP", _normalize_host_ip(port.get("hostIP") or "")
-        )
-        for container in (*(spec.get("containers") or ()), *sidecars)
-        for port in container.get("ports") or ()
-        if (number := port.get(key))
-    )
-
-
-def _normalize_host_ip(text: str) -> str:
-    """Return a ``hostIP`` unchanged, or "" if it is a wildcard address such as ``0.0.0.0`` or ``::``."""
-    return text if text.strip("0.:") else ""
+    found = []
+    for container in (*(spec.get("containers") or ()), *sidecars):
+        for port in container.get("ports") or ():
+            number = port.get(key)
+            if not number:
+                continue
+            address = port.get("hostIP") or ""
+            # A wildcard address, such as 0.0.0.0 or ::, means the same as no address.
+            if not address.strip("0.:"):
+                address = ""
+            found.append(HostPort(number, port.get("protocol") or "TCP", address))
+    return tuple(found)
 
 
 def volumes(spec: PodSpec, meta: ObjectMeta) -> tuple[Volume, ...]:

@@ -92,13 +92,22 @@ def node_ages(archive: Archive, period: Period, *, with_newer: bool = False) -> 
 
     ``with_newer`` adds the running nodes that were created after the period.
     """
-    ages = [
-        _cut(age, period.until)
-        for age in known_nodes(archive, period.until)
-        if age.ended_by >= period.since
-        if (age.node.created_at or period.until) <= period.until
-        or (with_newer and age.state == RUNNING)
-    ]
+    until = period.until
+    ages = []
+    for age in known_nodes(archive, until):
+        if age.ended_by < period.since:
+            continue
+        is_newer = (age.node.created_at or until) > until
+        if is_newer and not (with_newer and age.state == RUNNING):
+            continue
+        if age.ended_by <= until:
+            ages.append(age)
+        elif age.seen_at < until:
+            # The node may have outlived the period, but only its age within the period counts.
+            ages.append(replace(age, ended_by=until))
+        else:
+            # The node was still running when the period ended.
+            ages.append(replace(age, state=RUNNING, seen_at=until, ended_by=until, in_window=None))
     return sorted(ages, key=lambda age: (-(age.most or ZERO), age.node.node_claim))
 
 
@@ -127,14 +136,6 @@ def known_nodes(archive: Archive, now: datetime) -> Iterator[NodeAge]:
         if not any(is_same_uid(name, uid, other) for other in uids.setdefault(name, [])):
             uids[name].append(uid)
             yield age
-
-
-def _cut(age: NodeAge, until: datetime) -> NodeAge:
-    if age.ended_by <= until:
-        return age
-    if age.seen_at < until:
-        return replace(age, ended_by=until)
-    return replace(age, state=RUNNING, seen_at=until, ended_by=until, in_window=None)
 
 
 def _from_record(record: RotationRecord) -> NodeAge:
@@ -175,22 +176,11 @@ def _from_claim(claim: Claim, tracked: NodeAge | None, now: datetime, *, governe
 def _from_inventory(
     inventory: NodeInventory, uid: str, node: TrackedNode, now: datetime, state: str
 ) -> NodeAge:
-    facts = NodeFacts(
-        node.node_claim,
-        uid,
-        node.name,
-        node.image_id,
-        node.instance_type,
-        node.zone,
-        node.capacity_type,
-        node.created_at,
-        node.expires_at,
-    )
     # A node that is gone stays in the inventory until its record has been written.
     seen = node.last_seen_at or node.gone_at or node.deleting_since or last_written(inventory)
     return NodeAge(
         inventory.node_pool,
-        facts,
+        node.facts(uid),
         NOT_RECORDED if node.gone_at else state,
         seen,
         max(seen, node.gone_at or now),

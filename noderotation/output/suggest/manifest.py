@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from hooks import names
 from hooks.protocol.ownership import member_at
+from hooks.protocol.placement import selector_json
 from hooks.protocol.policy import parse_policy
 from hooks.protocol.policy_formats import NO_DEADLINE
 from hooks.rotation.model.durations import ZERO, format_manifest_duration, format_timestamp
@@ -27,7 +28,7 @@ def manifest_of(policy: Policy, stored: Mapping[str, Any] | None = None) -> Fiel
     ``kubectl apply`` does not remove the fields that another tool has set.
     """
     spec = {
-        "nodePoolSelector": _selector(policy.selector),
+        "nodePoolSelector": selector_json(policy.selector),
         "maintenanceWindows": list(map(window_fields, policy.windows)),
     }
     before = None if stored is None else parse_policy(stored)
@@ -187,14 +188,4 @@ def _differences(fields: Fields, other: Fields) -> Fields:
 def _as_json(value: object) -> object:
     if isinstance(value, timedelta):
         return format_manifest_duration(value)
-    return _selector(value) if isinstance(value, Selector) else value
-
-
-def _selector(selector: Selector) -> Fields:
-    expressions = [
-        {"key": each.key, "operator": each.operator}
-        | ({"values": list(each.values)} if each.values else {})
-        for each in selector.match_expressions
-    ]
-    fields = {"matchLabels": dict(selector.match_labels), "matchExpressions": expressions}
-    return {name: value for name, value in fields.items() if value}
+    return selector_json(value) if isinstance(value, Selector) else value
