@@ -9,6 +9,7 @@ The number of reads does not grow with the cluster or with the Deployment. All r
 and patches finish before the request's deadline, and nothing else delays the response.
 """
 
+import json
 import math
 import operator
 import time
@@ -17,6 +18,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
+from http import HTTPStatus
 from typing import Final
 
 from structlog import get_logger
@@ -24,17 +26,16 @@ from structlog import get_logger
 from hooks import names
 from hooks.admission.memory import DenialMemory
 from hooks.admission.reading import EvictionReader
-from hooks.admission.response import render
 from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
 from hooks.cluster.errors import ClusterError, Conflict, OutOfTime, Refused
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.patches import build_patch
-from hooks.drain.consequences import Verdict
+from hooks.drain.consequences import MESSAGE_PREFIX, Verdict
 from hooks.drain.model import Deployment, DrainContext, EvictionCase, Kind, Read, Review, Unread
-from hooks.drain.reasons import FAILURES, GIVEN_UP, Reason
+from hooks.drain.reasons import FAILURES, GIVEN_UP, Answer, Reason
 from hooks.drain.verdict import allow_after_failure, decide_eviction, denial_after_failure
 from hooks.drain.writes import DeploymentEvent, build_event
-from hooks.protocol.admission_review import parse_review
+from hooks.protocol.admission_review import AdmissionRequest, parse_review
 from hooks.protocol.errors import ShapeError
 from hooks.settings import Settings
 from hooks.telemetry.drain_metrics import EvictionMetrics
@@ -95,7 +96,7 @@ class EvictionReview:
         review = EMPTY_REVIEW if isinstance(parsed.review, ShapeError) else parsed.review
         self.counts.count_response(verdict.answer, verdict.reason)
         self.log.log_eviction(review.namespace, review.pod, verdict, request_id)
-        return render(parsed, verdict)
+        return _render(parsed, verdict)
 
     def _decide(self, review: Review | ShapeError, deadline: float, request_id: str) -> Verdict:
         """Return the decision to allow or deny an eviction. A failure does not end a delay."""
@@ -110,34 +111,33 @@ class EvictionReview:
             settings.enabled_annotation,
             settings.protect_last_replica,
         )
-        verdict = self._decide_or_allow(EvictionCase(review, terms), deadline, request_id)
-        if verdict.reason in FAILURES:
-            until = self.memory.delayed_until(review)
-            if until is not None and terms.now < until:
-                return denial_after_failure(verdict, until)
-        if review.can_wait and verdict.reason in GIVEN_UP:
-            return denial_after_failure(verdict, None)
-        return verdict
-
-    def _decide_or_allow(self, case: EvictionCase, deadline: float, request_id: str) -> Verdict:
-        """Return the decision to allow or deny an eviction. If deciding fails, allow the eviction."""
+        # A failure of the webhook must not block a drain, so it allows the eviction.
         try:
-            return self._decide_and_patch(case, deadline)
+            verdict = self._decide_and_patch(EvictionCase(review, terms), deadline)
         except OutOfTime:
-            return allow_after_failure(
+            verdict = allow_after_failure(
                 Reason.OUT_OF_TIME, "The webhook ran out of time while checking the Pod"
             )
         except ClusterError as error:
-            return allow_after_failure(
+            verdict = allow_after_failure(
                 Reason.INTERNAL_ERROR, f"The webhook failed to check the Pod ({error})"
             )
         except Exception:
             log = get_logger()
             log.exception("review failed", request_id=request_id)
-            return allow_after_failure(
+            verdict = allow_after_failure(
                 Reason.INTERNAL_ERROR,
                 f"The webhook had an internal error, which is logged with request_id {request_id}",
             )
+        # A delay that has begun lasts until its timeout, or one failure would evict the Pod early.
+        if verdict.reason in FAILURES:
+            until = self.memory.delayed_until(review)
+            if until is not None and terms.now < until:
+                return denial_after_failure(verdict, until)
+        # Unlike a drain, a move can wait, so the Pod stays.
+        if review.can_wait and verdict.reason in GIVEN_UP:
+            return denial_after_failure(verdict, None)
+        return verdict
 
     def _decide_and_patch(self, case: EvictionCase, deadline: float) -> Verdict:
         """Decide whether to allow the eviction, patch the Deployment if needed, and return the decision."""
@@ -244,3 +244,34 @@ def _annotate_pod(review: Review, verdict: Verdict, reads: EvictionReader) -> No
         operations = build_patch(reads.pod, annotations=dict(verdict.pod_annotations))
         with suppress(ClusterError):
             reads.api.briefly(POD_PATCH_TIMEOUT).patch_pod(review.namespace, review.pod, operations)
+
+
+def _render(question: AdmissionRequest, verdict: Verdict) -> bytes:
+    """Return the JSON of the AdmissionReview response that allows or denies an eviction.
+
+    The HTTP status is always 200. A denial has code 429 inside the AdmissionReview. Clients treat that code
+    as "try again later", just as when a PodDisruptionBudget blocks an eviction.
+    """
+    response: dict[str, object] = {
+        "uid": question.uid,
+        "allowed": verdict.answer is Answer.ALLOW,
+    }
+    # Warnings are included whether the eviction is allowed or denied. They tell the client what to fix in
+    # the Deployment, or that the Pod is evicted without waiting for a replacement.
+    warnings = [
+        *verdict.warnings,
+        *(f"{MESSAGE_PREFIX}: {finding.message}" for finding in verdict.findings),
+    ]
+    if warnings:
+        response["warnings"] = warnings
+    if verdict.answer is Answer.DENY:
+        # Leave out details.retryAfterSeconds. With it, client libraries would retry the eviction on their
+        # own, without returning to their caller.
+        response["status"] = {
+            "code": HTTPStatus.TOO_MANY_REQUESTS,
+            "reason": "TooManyRequests",
+            "message": verdict.message,
+        }
+    review = {"apiVersion": question.version, "kind": "AdmissionReview", "response": response}
+    # Equal inputs give identical bytes.
+    return json.dumps(review, separators=(",", ":")).encode()

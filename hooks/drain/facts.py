@@ -205,7 +205,9 @@ class Facts:
         if self.is_of_older_revision:
             # A Pod with the current template must be available. Any second ready Pod is not enough,
             # because overlapping rollouts may be about to remove that Pod too.
-            return self.has_two_ready and rollout.has_available_updated_pod(self.deployment)
+            # Such a Pod must exist if there are more available Pods than Pods with an older template.
+            outdated = self.deployment.total - self.deployment.updated
+            return self.has_two_ready and self.deployment.available > outdated
         # While the webhook's rollout request is active, all ready Pods must have passed minReadySeconds.
         if self.is_tracked and self.deployment.ready_not_available:
             return False

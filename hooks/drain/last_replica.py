@@ -43,7 +43,12 @@ def decide(facts: Facts) -> Verdict | Read:
     if isinstance(listed, ReadFailure):
         return _verdict(facts, Reason.REPLICAS_NOT_READ, _not_listed(facts, listed))
     ready = [pod for pod in listed if pod.ready and not pod.terminating and _is_replica(facts, pod)]
-    record = _valid_record(facts)
+    # A time that is too far ahead would never expire, so it is ignored.
+    record, now = deployment.kept_pod, facts.terms.now
+    if record.since and record.since - now > MAX_CLOCK_SKEW:
+        record = replace(record, since=None)
+    if record.changed and record.changed - now > IN_FLIGHT:
+        record = replace(record, changed=None)
     if all(pod.uid != facts.pod.uid for pod in ready):
         # The Pod has just stopped being Ready, or it comes after the end of the list.
         is_kept = record.uid == facts.pod.uid or (not ready and deployment.ready <= 1)
@@ -131,7 +136,12 @@ class _Replicas:
     def _waiting_since(self) -> datetime | None:
         """Return when the current drain began to wait for this Deployment, or None if it has not."""
         if all(pod.uid != self.record.uid for pod in self.ready):
-            return self._waiting_since_without_kept_pod()
+            changed = self.record.changed
+            # The new kept Pod has just been evicted, so the recorded wait is that of the current drain.
+            if changed is not None and self.facts.terms.now - changed < RETRY_WITHIN:
+                return self.record.since
+            # Another tool may have removed the annotation. The process remembers the wait as well.
+            return self.facts.case.remembered.denied_since
         since = self.record.since
         if since is None:
             return None
@@ -142,15 +152,6 @@ class _Replicas:
         if self._is_abandoned(since, until):
             return None
         return since
-
-    def _waiting_since_without_kept_pod(self) -> datetime | None:
-        """Return when the wait began, if the ``kept-pod`` annotation names no Ready Pod."""
-        changed = self.record.changed
-        # The new kept Pod has just been evicted, so the recorded wait is that of the current drain.
-        if changed is not None and self.facts.terms.now - changed < RETRY_WITHIN:
-            return self.record.since
-        # Another tool may have removed the annotation. The process remembers the wait as well.
-        return self.facts.case.remembered.denied_since
 
     def _is_abandoned(self, since: datetime, until: datetime) -> bool:
         """Return whether the drain has stopped whose wait lasts from ``since`` to ``until``."""
@@ -202,16 +203,6 @@ class _Replicas:
         text = " ".join((record.uid, *(f"{key}={format_stamp(at)}" for key, at in times if at)))
         patch = build_patch(self.facts.deployment, (names.DRAIN_KEPT_POD, text))
         return replace(patch, ignores_status=True)
-
-
-def _valid_record(facts: Facts) -> KeptPod:
-    """Return the ``kept-pod`` annotation, without the times that are too far ahead to ever expire."""
-    record, now = facts.deployment.kept_pod, facts.terms.now
-    return KeptPod(
-        record.uid,
-        record.since if record.since and record.since - now <= MAX_CLOCK_SKEW else None,
-        record.changed if record.changed and record.changed - now <= IN_FLIGHT else None,
-    )
 
 
 def _is_replica(facts: Facts, pod: Pod) -> bool:

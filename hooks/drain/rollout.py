@@ -99,12 +99,6 @@ def is_settled(deployment: Deployment) -> bool:
     return is_observed(deployment) and deployment.updated == deployment.total
 
 
-def has_available_updated_pod(deployment: Deployment) -> bool:
-    """Return whether the Deployment's status proves that a Pod with the current template is available."""
-    # Such a Pod must exist if there are more available Pods than Pods with an older template.
-    return deployment.available > deployment.total - deployment.updated
-
-
 def is_complete(deployment: Deployment) -> bool:
     """Return whether the rollout is complete: exactly the desired Pods exist, all updated and available."""
     counts = {deployment.updated, deployment.ready, deployment.total}
