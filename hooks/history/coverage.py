@@ -69,14 +69,16 @@ class Coverage:
         )
         merged: list[Interval] = []
         for each in sorted((*stored, *own)):
-            if merged and self._joins(merged[-1].until, each.since):
-                merged[-1] = Interval(merged[-1].since, max(merged[-1].until, each.until))
+            if not merged:
+                merged.append(each)
+                continue
+            last = merged[-1]
+            # A short space is no outage if this process was running, and would have answered a request.
+            is_short_space = last.until >= self.started and each.since - last.until <= SILENCE
+            if each.since <= last.until or is_short_space:
+                merged[-1] = Interval(last.since, max(last.until, each.until))
             else:
                 merged.append(each)
         # Dropping a period only widens a gap, so the shortest periods can be dropped safely.
         earlier = sorted(merged[:-1], key=lambda each: each.until - each.since)
         return (*sorted(earlier[1 - MAX_INTERVALS :]), *merged[-1:])
-
-    def _joins(self, end: datetime, start: datetime) -> bool:
-        # A short space is no outage if this process was running, and would have answered a request.
-        return start <= end or (end >= self.started and start - end <= SILENCE)

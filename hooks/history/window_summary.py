@@ -90,14 +90,15 @@ def window_to_summarize(
         return None
     wait_ends = min(closed + MAX_WAIT, reopens - _LAST_SYNCS)
     opened = calendar.last_window(closed - SECOND)[0]
-    busy = tuple(pool for pool in pools if _was_busy(pool, opened))
-    return ClosedWindow(policy, opened, closed, wait_ends, busy) if busy else None
-
-
-def _was_busy(pool: Pool, opened: datetime) -> bool:
-    if pool.active_lanes or pool.hold is not None:
-        return True
-    return any(at >= opened for at in _times_of(pool))
+    busy = []
+    for pool in pools:
+        is_busy_now = pool.active_lanes or pool.hold is not None
+        if is_busy_now or any(at >= opened for at in _times_of(pool)):
+            busy.append(pool)
+    # A window in which nothing happened needs no summary.
+    if not busy:
+        return None
+    return ClosedWindow(policy, opened, closed, wait_ends, tuple(busy))
 
 
 def _times_of(pool: Pool) -> Iterator[datetime]:

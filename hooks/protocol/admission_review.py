@@ -135,7 +135,10 @@ def parse_review(body: bytes) -> AdmissionRequest:
 
 
 def _parse_request(request: RequestShape) -> Review:
-    if not _is_eviction(request):
+    resource = request.get("resource") or {}
+    is_pod = not resource.get("group") and resource.get("resource") == PODS
+    is_eviction = request.get("subResource") == EVICTION and request.get("operation") == CREATE
+    if not (is_pod and is_eviction):
         return Review(
             _bounded_field("namespace", request), _bounded_field("name", request), is_eviction=False
         )
@@ -150,16 +153,6 @@ def _parse_request(request: RequestShape) -> Review:
         dry_run=bool(request.get("dryRun")) or bool(options.get("dryRun")),
         precondition_uid=(options.get("preconditions") or {}).get("uid"),
         can_wait=names.MOVE in (meta.get("annotations") or {}),
-    )
-
-
-def _is_eviction(request: RequestShape) -> bool:
-    resource = request.get("resource") or {}
-    return (
-        not resource.get("group")
-        and resource.get("resource") == PODS
-        and request.get("subResource") == EVICTION
-        and request.get("operation") == CREATE
     )
 
 

@@ -133,6 +133,10 @@ def parse_controller(kind: str, value: object) -> Controller:
         ready, existing = status.get("readyReplicas"), status.get("replicas")
     conditions = status.get("conditions")
     available = is_condition_true(conditions, "Available")
+    # Only a StatefulSet that starts its Pods in order has a first Pod.
+    first_ordinal = None
+    if kind == "StatefulSet" and spec.get("podManagementPolicy") != "Parallel":
+        first_ordinal = (spec.get("ordinals") or {}).get("start") or 0
     return Controller(
         selector=placement.selector(spec.get("selector")),
         wanted=0 if shape["metadata"].get("deletionTimestamp") else wanted,
@@ -143,7 +147,7 @@ def parse_controller(kind: str, value: object) -> Controller:
         unavailable_since=NEVER if available else transition_time(conditions, "Available", NEVER),
         owner=_owner(shape["metadata"].get("ownerReferences") or []),
         next_version=status.get("updateRevision") or "",
-        first_ordinal=_first_ordinal(spec) if kind == "StatefulSet" else None,
+        first_ordinal=first_ordinal,
         replaced_pod=_replaced_pod(shape["metadata"], status) if kind == "Deployment" else "",
         forbids_surge=why_no_surge(
             parse_strategy(spec.get("strategy")), wanted, paused=bool(spec.get("paused"))
@@ -161,12 +165,6 @@ def _replaced_pod(meta: _Meta, status: _Status) -> str:
     return annotations.get(names.DRAIN_LAST_POD_UID, "")
 
 
-def _first_ordinal(spec: _Spec) -> int | None:
-    if spec.get("podManagementPolicy") == "Parallel":
-        return None
-    return (spec.get("ordinals") or {}).get("start") or 0
-
-
 def _owner(references: list[OwnerShape]) -> Owner | None:
     """Return the owner with ``controller: true``, or else the first owner. Operators write both forms."""
     first = max(references, key=lambda each: bool(each.get("controller")), default=None)
@@ -178,14 +176,11 @@ def _template_requests(spec: _PodSpec) -> dict[str, Resources]:
     found = {"": parse_quantities(pod_level, "spec.template.spec.resources")}
     containers = (spec.get("initContainers") or []) + (spec.get("containers") or [])
     for container in containers:
-        found[container.get("name") or ""] = _requests(container.get("resources") or {})
+        resources = container.get("resources") or {}
+        # As in Kubernetes, a limit without a request counts as the request.
+        amounts = {**(resources.get("limits") or {}), **(resources.get("requests") or {})}
+        found[container.get("name") or ""] = parse_quantities(amounts, "spec.template.spec")
     return {name: requests for name, requests in found.items() if requests}
-
-
-def _requests(resources: ResourcesShape) -> Resources:
-    # As in Kubernetes, a limit without a request counts as the request.
-    amounts = {**(resources.get("limits") or {}), **(resources.get("requests") or {})}
-    return parse_quantities(amounts, "spec.template.spec")
 
 
 def _job_size(spec: _Spec, status: _Status) -> int:

@@ -117,6 +117,7 @@ def parse_pdb(value: object) -> Budget:
     # needs a replica count that Pods without a controller do not have.
     expects_none = observed is not None and not stale and not expected
     min_available = spec.get("minAvailable")
+    percentage = re.fullmatch(r"([0-9]{1,3})%", str(min_available))
     return Budget(
         name=meta["name"],
         namespace=meta.get("namespace") or "",
@@ -128,7 +129,7 @@ def parse_pdb(value: object) -> Budget:
         expected=expected,
         spare=max(expected - desired_healthy, 0),
         min_pods=min_available if isinstance(min_available, int) else 0,
-        min_percentage=_percentage(min_available),
+        min_percentage=int(percentage[1]) if percentage else 0,
         stale=stale,
         labels=meta.get("labels") or {},
         opens_with_more_pods=not (allows_none or sync_failed or expects_none),
@@ -138,11 +139,6 @@ def parse_pdb(value: object) -> Budget:
         written=_last_written(meta),
         changed=transition_time(status.get("conditions"), "DisruptionAllowed", NEVER),
     )
-
-
-def _percentage(value: object) -> int:
-    match = re.fullmatch(r"([0-9]{1,3})%", str(value))
-    return int(match[1]) if match else 0
 
 
 def _last_written(meta: ObjectMeta) -> datetime:
