@@ -44,7 +44,12 @@ def change_lines(edits: Iterable[Edit]) -> Iterator[str]:
 
 def change_sentences(suggestion: Suggestion, edits: Sequence[Edit]) -> Iterator[str]:
     """Yield a sentence for each edit. Objects with the same kind of change share one."""
-    labelled = [edit for edit in edits if _only_selects_a_policy(edit)]
+    # The edits that only select a policy share a sentence, whichever policy they select.
+    labelled = []
+    for edit in edits:
+        value = edit.patch.get("metadata", {}).get("labels", {}).get(POLICY_LABEL)
+        if value and edit.patch == {"metadata": {"labels": {POLICY_LABEL: value}}}:
+            labelled.append(edit)
     if labelled:
         pools = named_pools((edit.name for edit in labelled), len(labelled))
         yield f"Give {pools} the label {POLICY_LABEL}."
@@ -54,27 +59,19 @@ def change_sentences(suggestion: Suggestion, edits: Sequence[Edit]) -> Iterator[
     for (_, summary), group in alike.items():
         yield f"Change {_subject(group)}: {summary}."
     created = {edit.name for edit in edits if edit.before is None}
-    yield from _describe_new([each for each in suggestion.drafts if each.policy.name in created])
+    drafts_by_hours = defaultdict(list)
+    for draft in suggestion.drafts:
+        if draft.policy.name in created:
+            drafts_by_hours["; ".join(windows_of(draft.policy))].append(draft)
+    for hours, drafts in drafts_by_hours.items():
+        subject = f"{len(drafts)} RotationPolicies" if drafts[1:] else "a RotationPolicy"
+        yield f"Create {subject}, {hours}:"
+        yield from (f"  {_describe_policy(draft)}" for draft in drafts)
 
 
 def _subject(edits: Sequence[Edit]) -> str:
     """Return the objects of edits with the same change. Only NodePools share a change."""
     return all_named(edits[0].kind, [edit.name for edit in edits])
-
-
-def _only_selects_a_policy(edit: Edit) -> bool:
-    value = edit.patch.get("metadata", {}).get("labels", {}).get(POLICY_LABEL)
-    return bool(value) and edit.patch == {"metadata": {"labels": {POLICY_LABEL: value}}}
-
-
-def _describe_new(drafts: Sequence[Draft]) -> Iterator[str]:
-    drafts_by_hours = defaultdict(list)
-    for draft in drafts:
-        drafts_by_hours["; ".join(windows_of(draft.policy))].append(draft)
-    for hours, alike in drafts_by_hours.items():
-        subject = f"{len(alike)} RotationPolicies" if alike[1:] else "a RotationPolicy"
-        yield f"Create {subject}, {hours}:"
-        yield from (f"  {_describe_policy(draft)}" for draft in alike)
 
 
 def _describe_policy(draft: Draft) -> str:

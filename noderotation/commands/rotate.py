@@ -180,10 +180,10 @@ def command(
     `noderotation plan FILE --rotate-image ID`.
     """
     selectors, by, zone = wish
-    _check_combination(selectors, cancel=cancel, has_deadline=by is not None)
     asks = now is not None and now.asks and not dry_run
-    if now is not None:
-        _check_now(cancel=cancel, asks=asks)
+    _check_combination(
+        selectors, cancel=cancel, has_deadline=by is not None, has_now=now is not None, asks=asks
+    )
     with access.connect() as cluster:
         if selectors.claim is not None:
             selectors = replace(selectors, claim=claim_name_of(cluster, selectors.claim))
@@ -205,7 +205,8 @@ def command(
         # A request with --now is saved only after the user has seen what it will do.
         is_preview = dry_run or bool(request.urgent)
         if not is_preview:
-            _print_warnings(request, err=output == "json")
+            for line in rollout.warning_lines(request):
+                print_text(line, err=output == "json")
             save()
         answer = rollout.Answer(selectors, request, RequestEstimate(), zone, is_preview)
         answer = _with_estimate(cluster, answer, by, must_succeed=dry_run)
@@ -223,16 +224,6 @@ def command(
         raise click.exceptions.Exit(rollout.exit_status(answer.estimate))
 
 
-def _check_now(*, cancel: bool, asks: bool) -> None:
-    if cancel:
-        raise click.UsageError("--cancel also withdraws a request made with --now. Remove --now.")
-    if asks and not _has_terminal():
-        raise click.UsageError(
-            "--now asks for confirmation, but there is no terminal. Add --dry-run to see what it would"
-            " do, or --yes to go ahead."
-        )
-
-
 def _has_terminal() -> bool:
     return sys.stdin is not None and sys.stdin.isatty()
 
@@ -247,11 +238,6 @@ def _with_now(request: Request, now: datetime, span: timedelta) -> Request:
                 f" most {_MAX_URGENT_NODES:,}. Select fewer nodes with --created-before."
             )
     return request
-
-
-def _print_warnings(request: Request, *, err: bool) -> None:
-    for line in rollout.warning_lines(request):
-        print_text(line, err=err)
 
 
 def _confirm(preview: str, *, asks: bool, err: bool) -> None:
@@ -287,7 +273,10 @@ def _with_estimate(
         return answer._replace(notes=notes, failure=failure)
 
 
-def _check_combination(selectors: Selectors, *, cancel: bool, has_deadline: bool) -> None:
+def _check_combination(
+    selectors: Selectors, *, cancel: bool, has_deadline: bool, has_now: bool, asks: bool
+) -> None:
+    """Raise UsageError if the flags contradict each other, select no node, or need a missing terminal."""
     flags = {
         "--image": selectors.images,
         "--drifted": selectors.drifted,
@@ -306,6 +295,13 @@ def _check_combination(selectors: Selectors, *, cancel: bool, has_deadline: bool
         raise click.UsageError(
             "Select the nodes to rotate: add --image ID, --drifted or --created-before TIME. For every"
             " node, add `--created-before now`. For one node, write `noderotation rotate --node NAME`."
+        )
+    if cancel and has_now:
+        raise click.UsageError("--cancel also withdraws a request made with --now. Remove --now.")
+    if asks and not _has_terminal():
+        raise click.UsageError(
+            "--now asks for confirmation, but there is no terminal. Add --dry-run to see what it would"
+            " do, or --yes to go ahead."
         )
 
 
@@ -424,16 +420,16 @@ def _without_urgent_claim(claim: str, current: Json) -> dict[str, str | None]:
     return {names.ROTATE_NOW: to_annotation(replace(urgent, claims=others)) if others else None}
 
 
-def _has_request(pool: Pool) -> bool:
-    is_invalid = names.DUE_BEFORE in dict(pool.invalid_values)
-    return pool.due_before > ALWAYS or is_invalid or pool.rotate_now is not None
-
-
 def _remove_requests(
     cluster: AdminClient, fleet: Fleet, marked: Sequence[Claim], *, dry_run: bool
 ) -> list[str]:
     """Remove the requests from the NodePools and the ``marked`` NodeClaims. Return the affected NodePools."""
-    annotated = {pool.name for pool in fleet.pools() if _has_request(pool)}
+    annotated = set()
+    for pool in fleet.pools():
+        # A request with an invalid time is removed too.
+        is_invalid = names.DUE_BEFORE in dict(pool.invalid_values)
+        if pool.due_before > ALWAYS or is_invalid or pool.rotate_now is not None:
+            annotated.add(pool.name)
 
     def cancel_pool(name: str) -> None:
         if name in annotated:

@@ -52,10 +52,21 @@ def _evicting_taints(name: str, text: str) -> list[str]:
     """Return those of the taints for which any profile of the policy evicts Pods."""
     try:
         arguments = list(_arguments_of_plugin(yaml.safe_load(text)))
-        return [taint for taint in _TAINTS if any(_evicts_for(taint, each) for each in arguments)]
+        evicting = []
+        for taint in _TAINTS:
+            for each in arguments:
+                # An exclusion wins over an inclusion.
+                if taint in (each.get("excludedTaints") or ()):
+                    continue
+                # Without a list of included taints, the plugin evicts for every taint.
+                included = each.get("includedTaints")
+                if included is None or taint in included:
+                    evicting.append(taint)
+                    break
     except (yaml.YAMLError, RecursionError, AttributeError, KeyError, TypeError) as error:
         message = f"The descheduler's policy in the ConfigMap {name} cannot be parsed."
         raise CannotCheck(message, _FIX) from error
+    return evicting
 
 
 def _arguments_of_plugin(policy: Json) -> Iterator[Json]:
@@ -69,10 +80,3 @@ def _arguments_of_plugin(policy: Json) -> Iterator[Json]:
         if _PLUGIN in (plugins.get("enabled") or ()):
             configured = {e["name"]: e.get("args") for e in profile.get("pluginConfig") or ()}
             yield configured.get(_PLUGIN) or {}
-
-
-def _evicts_for(taint: str, arguments: Json) -> bool:
-    if taint in (arguments.get("excludedTaints") or ()):
-        return False
-    included = arguments.get("includedTaints")
-    return included is None or taint in included

@@ -4,7 +4,6 @@ These are the user's choices, so they are warnings. A permission that a policy n
 ``hook-server-permissions`` fails without it.
 """
 
-from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
@@ -37,7 +36,14 @@ def check_protections_off(installation: Installation) -> list[Result]:
         for check in (_permissions, _confinement, _graceful_drain)
         for result in run(_CHECK, partial(check, installation))
     ]
-    results += (Result(_CHECK, each) for each in _policies(installation))
+    for policy in valid_policies(installation):
+        if off := protections_off(policy):
+            sentences = " ".join(each.sentence for each in off)
+            outcome = warning(
+                f"RotationPolicy {policy.name} turns protections off. {sentences}",
+                "Remove these settings from the policy, unless you need them.",
+            )
+            results.append(Result(_CHECK, outcome))
     return results or run(_CHECK, partial(_nothing_off, installation))
 
 
@@ -107,13 +113,3 @@ def _graceful_drain(installation: Installation) -> Outcome | None:
     if not off:
         return None
     return warning(" ".join(off.values()), installation.advice(",".join(off), ALL_MANIFESTS))
-
-
-def _policies(installation: Installation) -> Iterator[Outcome]:
-    for policy in valid_policies(installation):
-        if off := protections_off(policy):
-            sentences = " ".join(each.sentence for each in off)
-            yield warning(
-                f"RotationPolicy {policy.name} turns protections off. {sentences}",
-                "Remove these settings from the policy, unless you need them.",
-            )

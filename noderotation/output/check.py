@@ -144,7 +144,12 @@ def as_short_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) 
         pools_by_schedule[" ".join(_describe_schedule(entry, codes))].append(entry.pool)
     others = [f"{named_pools(pools, 3)}: {text}" for text, pools in pools_by_verdict.items()]
     if advice:
-        others.append(_short_advice(report, advice))
+        # The short form of the advice on consolidation leaves out its disruption budgets.
+        text = "Consolidation can run during rotations. Set manageBudgets: true to pause it."
+        if exposed := [each.pool for each in advice if each.pool and each.pool in report.gaps]:
+            verb = "are" if exposed[1:] else "is"
+            text = f"{named_pools(exposed, 3)} {verb} not protected. {text}"
+        others.append(text)
     if has_nodes and report.figures:
         others.append(_BLOCKED_NODES)
     # A dump has many kinds that this command does not need.
@@ -158,15 +163,6 @@ def as_short_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) 
     ]
     lines = one_screen(topics, screen, height=SCREEN_HEIGHT - 1)
     return "\n".join(lines if lines[-1] == SEE_ALL else [*lines, SEE_ALL])
-
-
-def _short_advice(report: Report, advice: Sequence[Advice]) -> str:
-    """Return the advice on consolidation without its disruption budgets."""
-    text = "Consolidation can run during rotations. Set manageBudgets: true to pause it."
-    exposed = [each.pool for each in advice if each.pool and each.pool in report.gaps]
-    if not exposed:
-        return text
-    return f"{named_pools(exposed, 3)} {'are' if exposed[1:] else 'is'} not protected. {text}"
 
 
 def _describe_rows(rows: Sequence[Row]) -> str:
@@ -341,7 +337,12 @@ def _describe_starts(entry: PoolSchedule) -> str:
     lengths = Counter(
         w.end - w.start for w in occurrences(entry.policy.windows, now, now + HORIZON)
     )
-    usual = [_starts_in(length, schedule) for length, n in lengths.items() if n > _CLOCK_CHANGES]
+    usual = []
+    for length, count in lengths.items():
+        # A rare length comes from a change of the clocks.
+        if count > _CLOCK_CHANGES:
+            starts_per_lane = -(-length // schedule.start_interval)
+            usual.append(starts_per_lane * schedule.lanes)
     fewest, most = min(usual, default=schedule.capacity), max(usual, default=schedule.capacity)
     text = (
         f"{counted(most, 'rotation')} can start in each window"
@@ -354,10 +355,6 @@ def _describe_starts(entry: PoolSchedule) -> str:
             f", but only {schedule.capacity} when daylight saving time shortens one to {shortest}"
         )
     return f"{text}."
-
-
-def _starts_in(length: timedelta, schedule: Schedule) -> int:
-    return -(-length // schedule.start_interval) * schedule.lanes
 
 
 def _format_finding(row: Row) -> str:

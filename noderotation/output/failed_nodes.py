@@ -56,12 +56,14 @@ def headline(nodes: Sequence[FailedNode]) -> str:
 
 def describe(node: FailedNode, zone: tzinfo) -> str:
     """Return which node has failed, how often and why, when it is tried again, and what is at stake."""
-    sentences = [
-        _what_happened(node, zone),
-        node.last.cause,
-        _next_attempt(node, zone),
-        _stake(node, zone),
-    ]
+    sentences = [_what_happened(node, zone), node.last.cause]
+    if node.is_retrying:
+        sentences.append("A retry is in progress.")
+    elif node.next_attempt is None:
+        sentences.append("The forecast contains no further attempt.")
+    else:
+        sentences.append(f"The next attempt can start on {local(node.next_attempt, zone)}.")
+    sentences.append(_stake(node, zone))
     if any(claim.name == node.life.claim.name for claim in node.affected):
         sentences.append(_other_nodes("The cause also affects", node, zone))
     else:
@@ -83,14 +85,6 @@ def _what_happened(node: FailedNode, zone: tzinfo) -> str:
     if node.last.is_abort:
         return f"The rotation of {claim} was rolled back{when}."
     return f"The rotation of {claim} failed{when} ({count})."
-
-
-def _next_attempt(node: FailedNode, zone: tzinfo) -> str:
-    if node.is_retrying:
-        return "A retry is in progress."
-    if node.next_attempt is None:
-        return "The forecast contains no further attempt."
-    return f"The next attempt can start on {local(node.next_attempt, zone)}."
 
 
 def _stake(node: FailedNode, zone: tzinfo) -> str:

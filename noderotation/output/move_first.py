@@ -6,7 +6,6 @@ A NodePool with another strategy gets neither.
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.reasons import Reason
 from noderotation.forecast.model.engine.active_rotations import ActiveRotation
 from noderotation.forecast.model.engine.causes import with_period
@@ -44,7 +43,14 @@ def describe_move(progress: RotationProgress) -> str:
         )
         return " ".join(filter(None, sentences))
     if move.stopped is not None:
-        text = with_period(f"{subject} {_describe_stop(move)}") + (
+        # A stop is final, but these causes can end. The stored sentence would then no longer be true.
+        if passing := _PASSING_STOPS.get(move.stop_reason):
+            stop = f"was stopped by {passing}"
+        elif move.cause:
+            stop = f"has stopped, because {move.cause}"
+        else:
+            stop = "has stopped"
+        text = with_period(f"{subject} {stop}") + (
             f" Node {claim.node_name} is not deleted, and stays protected until each moved Pod is healthy"
             " or back."
         )
@@ -58,13 +64,6 @@ def describe_move(progress: RotationProgress) -> str:
     if move.awaited:
         text += f" noderotation is waiting for {move.awaited}."
     return text
-
-
-def _describe_stop(move: MoveState) -> str:
-    # A stop is final, but these causes can end. The stored sentence would then no longer be true.
-    if passing := _PASSING_STOPS.get(move.stop_reason):
-        return f"was stopped by {passing}"
-    return f"has stopped, because {move.cause}" if move.cause else "has stopped"
 
 
 def status_lines(status: PoolStatusReport) -> Iterator[str]:

@@ -31,23 +31,19 @@ def gap_parts(gaps: Mapping[str, Gap], screen: Screen) -> list[Part]:
     """Return the gaps as one part, whose shortest form only names the NodePools."""
     if not gaps:
         return []
-    verb = "are" if len(gaps) > 1 else "is"
-    brief = f"{named_pools(gaps, _MAX_GROUPS)} {verb} not protected from Karpenter."
-    # Beside several NodePools' problems, the table matters more than the advice.
-    rank = 1 if len(gaps) == 1 else 3
-    return [Part(rank, [_gap_lines(gaps, screen), screen.wrap(brief, "", "  ")], is_required=True)]
-
-
-def _gap_lines(gaps: Mapping[str, Gap], screen: Screen) -> list[str]:
-    """Return the first few gaps. Each disruption budget gets a line of its own, so that it can be copied."""
     groups = list(gap_groups(gaps))
     lines = []
     for subject, gap in groups[:_MAX_GROUPS]:
         lines += screen.wrap(f"{subject} {gap.cause} {gap.advice}", "", "  ")
+        # Each disruption budget gets a line of its own, so that it can be copied.
         lines += (f"    - {printable(line)}" for line in gap.lines)
     for subject, _ in groups[_MAX_GROUPS:]:
         lines += screen.wrap(f"{subject} Run `noderotation status POOL` to see why.", "", "  ")
-    return lines
+    verb = "are" if len(gaps) > 1 else "is"
+    brief = f"{named_pools(gaps, _MAX_GROUPS)} {verb} not protected from Karpenter."
+    # Beside several NodePools' problems, the table matters more than the advice.
+    rank = 1 if len(gaps) == 1 else 3
+    return [Part(rank, [lines, screen.wrap(brief, "", "  ")], is_required=True)]
 
 
 def gap_fields(gaps: Mapping[str, Gap]) -> dict[str, object]:

@@ -24,7 +24,6 @@ from noderotation.output.layout import SCREEN_HEIGHT, Screen
 from noderotation.output.one_screen import Part, one_screen
 from noderotation.output.rollout_problems import (
     ABOUT_PODS,
-    Group,
     State,
     groups_of,
 )
@@ -244,18 +243,18 @@ def _problems(answer: Answer, brevity: _Brevity) -> Iterator[str]:
             else "",
         )
         yield " ".join(filter(None, texts))
-    if brevity.details:
-        yield from _obstacles(estimate, groups)
-
-
-def _obstacles(estimate: RequestEstimate, groups: Sequence[Group]) -> Iterator[str]:
-    """Yield the obstacles of whole NodePools, unless they are known by now or make no node late."""
+    if not brevity.details:
+        return
+    # The obstacles of whole NodePools follow, unless they are known by now or make no node late.
     pools = defaultdict(list)
     for pool, obstacles in estimate.obstacles.items():
         codes = {group.code for group in groups if pool in group.pools} - _NEED_NO_OBSTACLE
-        is_known = len(obstacles) == 1 and codes & _REPEAT_AN_OBSTACLE
+        if len(obstacles) == 1 and codes & _REPEAT_AN_OBSTACLE:
+            continue
+        if estimate.by and not codes:
+            continue
         for obstacle in obstacles:
-            if obstacle != NO_POLICY and not is_known and (codes or not estimate.by):
+            if obstacle != NO_POLICY:
                 pools[obstacle].append(pool)
     yield from (f"{all_named('NodePool', names)}: {obstacle}" for obstacle, names in pools.items())
 

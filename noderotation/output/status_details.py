@@ -40,7 +40,16 @@ def news_of(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
     yield from _shortened(pool.obstacles, "blocker")
     closed = (each for each in pool.closed if not _is_reserved(each))
     yield from _shortened(closing.status_lines(closed, now), "such node")
-    yield from _shortened(list(_describe_waits(pool)), "waiting node")
+    # Nodes that wait for the same cause share a line, unless the detail has given that cause already.
+    claims_by_cause = defaultdict(list)
+    for claim, why in pool.waits.items():
+        claims_by_cause[why].append(claim)
+    waits = [
+        f"{named('NodeClaim', claims, _MAX_LISTED)}: {why}"
+        for why, claims in claims_by_cause.items()
+        if not _is_in_detail(pool, why)
+    ]
+    yield from _shortened(waits, "waiting node")
 
 
 def background_of(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
@@ -82,15 +91,6 @@ def _describe_reason(pool: PoolStatusReport) -> Iterator[str]:
             yield f"The same applies to {named('NodeClaim', alike, _MAX_LISTED)}."
     if pool.reason is Reason.MOVED_PODS_FAILING:
         yield causes.advice_for(Cause(pool.reason), pool.pool)
-
-
-def _describe_waits(pool: PoolStatusReport) -> Iterator[str]:
-    claims_by_cause = defaultdict(list)
-    for claim, why in pool.waits.items():
-        claims_by_cause[why].append(claim)
-    for why, claims in claims_by_cause.items():
-        if not _is_in_detail(pool, why):
-            yield f"{named('NodeClaim', claims, _MAX_LISTED)}: {why}"
 
 
 def _is_in_detail(pool: PoolStatusReport, why: str) -> bool:

@@ -113,10 +113,17 @@ def pool_rows(report: Report) -> list[PoolRow]:
         name = alone.pool.name
         plan, is_selected = planned.get(name, alone), name in planned
         level, outlook = _outlook(plan, is_selected=is_selected, is_fatal=name in fatal)
-        if level == GOOD and name in retried:
-            level, outlook = WARNING, "Depends on a retry"
-        if level == GOOD and (harm := _harm_to_pods(report.comparison.expected.pools[name])):
-            level, outlook = WARNING, harm
+        # Even if every node is rotated in time, a needed retry or serious harm to Pods is worth a warning.
+        if level == GOOD:
+            expected = report.comparison.expected.pools[name]
+            if name in retried:
+                level, outlook = WARNING, "Depends on a retry"
+            elif expected.blocked:
+                level, outlook = WARNING, f"{counted(expected.blocked, 'drain')} will be blocked"
+            elif expected.jobs_killed:
+                level, outlook = WARNING, f"{counted(expected.jobs_killed, 'Job')} will be killed"
+            elif down := expected.several_replicas_down:
+                level, outlook = WARNING, f"{counted(down, 'workload')} will go down"
         measures = (report.comparison.drain_only or report.comparison.alone).pools[name]
         size = len(report.fleet.claims_of(name))
         rows.append(
@@ -141,17 +148,6 @@ def _outlook(plan: PoolPlan, *, is_selected: bool, is_fatal: bool) -> tuple[str,
     if later:
         return WARNING, f"{later:,} will expire later"
     return GOOD, "None will expire" if plan.lives else "No nodes"
-
-
-def _harm_to_pods(measures: Measures) -> str:
-    """Return a phrase about the serious harm that a NodePool's drains do, or "" if they do none."""
-    if measures.blocked:
-        return f"{counted(measures.blocked, 'drain')} will be blocked"
-    if measures.jobs_killed:
-        return f"{counted(measures.jobs_killed, 'Job')} will be killed"
-    if measures.several_replicas_down:
-        return f"{counted(measures.several_replicas_down, 'workload')} will go down"
-    return ""
 
 
 def verdict(report: Report, rows: Sequence[PoolRow]) -> tuple[str, str]:

@@ -126,8 +126,14 @@ class ImageQuestion:
         """Return whether the node still runs one of the images, or None if it is no node of theirs."""
         image = age.node.image_id
         if image not in self.images:
-            is_open = not image and not self._has_ended(age) and self._is_launched(age)
-            return Verdict.UNKNOWN if is_open else None
+            if image or self._has_ended(age):
+                return None
+            # A NodeClaim without a machine runs no image. Any other node may run one of these.
+            claim = self.archive.fleet.claims.get(age.node.node_claim)
+            conditions = claim.conditions if claim is not None and not claim.node_name else ()
+            if any(kind == "Launched" and is_so != "True" for kind, is_so, _ in conditions):
+                return None
+            return Verdict.UNKNOWN
         if age.state == RUNNING and (self._is_past or self.archive.fleet.claims):
             return Verdict.OVER if age.seen_at == age.ended_by else Verdict.UNKNOWN
         return Verdict.WITHIN if self._has_ended(age) else Verdict.UNKNOWN
@@ -151,14 +157,6 @@ class ImageQuestion:
         pool = fleet.node_pools.get(age.pool)
         claim = fleet.claims.get(age.node.node_claim)
         return bool(pool and claim and (claim.deleting or is_requested(pool, claim)))
-
-    def _is_launched(self, age: NodeAge) -> bool:
-        claim = self.archive.fleet.claims.get(age.node.node_claim)
-        if claim is None or claim.node_name:
-            return True
-        return not any(
-            kind == "Launched" and is_so != "True" for kind, is_so, _ in claim.conditions
-        )
 
     def cause(self, age: NodeAge) -> AgeCause:
         """Return why a node still runs one of the images, or why that cannot be ruled out."""
@@ -215,15 +213,14 @@ class ImageQuestion:
             if self._is_past:
                 if _reaches(gap, self.period.until) and gap != missing_kind("NodeClaim"):
                     yield gap
-            elif gap.code == SUCCESSOR_NOT_RECORDED and self._may_still_run(gap.objects):
-                yield gap
-
-    def _may_still_run(self, successors: Sequence[str]) -> bool:
-        return "NodeClaim" not in self.archive.complete_kinds and any(
-            record.successor.image_id in {"", *self.images}
-            for record in self.archive.records
-            if record.successor and record.successor.node_claim in successors
-        )
+            elif gap.code == SUCCESSOR_NOT_RECORDED:
+                # A complete list of NodeClaims would show a successor that still runs.
+                if "NodeClaim" in self.archive.complete_kinds:
+                    continue
+                successors = (each.successor for each in self.archive.records if each.successor)
+                images = {each.image_id for each in successors if each.node_claim in gap.objects}
+                if not images.isdisjoint({"", *self.images}):
+                    yield gap
 
     def _use(
         self, image: str, ages: Sequence[NodeAge], gaps: Sequence[Unknown], *, has_doubts: bool

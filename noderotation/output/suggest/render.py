@@ -168,16 +168,12 @@ def _detail_lines(
         *suggestion.drift,
     )
     lines = [line for text in decisions for line in _comment(text)]
-    lines += _step_lines(steps)
+    for number, step in enumerate(steps, 1):
+        commands = (*step.commands, *git_edits(step))
+        lines += _comment(f"{number}. {step.message}{':' if commands else ''}")
+        lines += (f"#   {printable(line)}" for line in commands)
     texts = (*unsolved, *_describe_findings(suggestion), *suggestion.notes)
     return lines + [line for text in texts for line in _comment(text)]
-
-
-def _step_lines(steps: Sequence[Step]) -> Iterator[str]:
-    for number, step in enumerate(steps, 1):
-        lines = (*step.commands, *git_edits(step))
-        yield from _comment(f"{number}. {step.message}{':' if lines else ''}")
-        yield from (f"#   {printable(line)}" for line in lines)
 
 
 def git_edits(step: Step) -> Iterator[str]:

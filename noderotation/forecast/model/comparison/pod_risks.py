@@ -395,16 +395,13 @@ def _workload_risks(
         is_alone = all(peer.key == pod.key for peer in peers_of(fleet, pod))
         if is_alone and (controller is None or controller.wanted <= 1):
             yield SINGLE_STATEFUL_POD, f"is the only Pod of {workload.kind} {workload.name}"
-    if pod.controller_kind and (replica.has_role_pdb or _has_primary_label(pod)):
-        yield DATABASE_PRIMARY, f"is the primary of {workload.kind} {workload.name}"
-
-
-def _has_primary_label(pod: Pod) -> bool:
-    """Return whether a label such as ``cnpg.io/instanceRole`` or ``spilo-role`` marks the Pod as primary."""
-    return any(
+    # Operators mark the primary with a label such as `cnpg.io/instanceRole` or `spilo-role`.
+    has_primary_label = any(
         value.lower() in _PRIMARY_ROLES and key.lower().endswith(_ROLE_LABEL_ENDINGS)
         for key, value in pod.labels.items()
     )
+    if pod.controller_kind and (replica.has_role_pdb or has_primary_label):
+        yield DATABASE_PRIMARY, f"is the primary of {workload.kind} {workload.name}"
 
 
 def _eviction_risks(replica: Replica, *, is_planned: bool) -> Iterator[tuple[str, str]]:

@@ -110,7 +110,13 @@ def _with_budgets(
     start_time = max(usual_start_time(pods), POD_START)
     for pod in pods:
         claim = claims.get(pod.node_name)
-        budgets = tuple(pdb for pdb in near if pdb_selects_pod(pdb, pod) and _limits(pdb, pod))
+        selecting = (pdb for pdb in near if pdb_selects_pod(pdb, pod))
+        budgets: tuple[Budget, ...] = ()
+        if pod.ready:
+            budgets = tuple(selecting)
+        elif pod.phase == "Running":
+            # A PDB that lacks healthy Pods also protects the running Pods that are not Ready.
+            budgets = tuple(pdb for pdb in selecting if refuses_eviction(pdb, pod))
         stranded = ""
         is_recreated = pod.controller_kind and not pod.runs_to_completion
         if claim is not None and is_recreated and may_strand(fleet, claim):
@@ -123,8 +129,3 @@ def _with_budgets(
         is_recovering = bool(moving and moving & workloads_of((pod,), budgets))
         limiting = () if has_role or is_managed else budgets
         yield Replica(pod, claim, limiting, has_role, is_recovering, stranded, start_time)
-
-
-def _limits(budget: Budget, pod: Pod) -> bool:
-    # A PDB that lacks healthy Pods also protects the running Pods that are not Ready.
-    return pod.ready or (pod.phase == "Running" and refuses_eviction(budget, pod))

@@ -119,7 +119,15 @@ def build_request(selectors: Selectors, fleet: Fleet, now: datetime) -> Request:
     Raise :class:`UnknownImageError` if no node has one of the images.
     """
     scope = [c for _, c in sorted(fleet.claims.items()) if selectors.pool in {None, c.pool}]
-    _require_images(selectors, scope)
+    # An image that no node has may be a typo, which would leave the intended nodes running.
+    known = {claim.revision.image for claim in scope if claim.revision.image}
+    missing = " or ".join(repr(image[:300]) for image in selectors.images if image not in known)
+    if missing:
+        where = f" of NodePool {selectors.pool}" if selectors.pool else ""
+        text = f"No node{where} has the image {missing}. {describe_images(scope)}"
+        if known.intersection(selectors.images):
+            text += f" Nothing was requested. Run the command again without {missing}."
+        raise UnknownImageError(text)
     claims = tuple(filter(selectors.match, scope))
     cutoffs = {}
     if selectors.created_before is not None and not (selectors.images or selectors.drifted):
@@ -161,18 +169,6 @@ def describe_images(claims: Iterable[Claim]) -> str:
     if not found:
         return "No NodeClaim has a status.imageID."
     return f"The nodes have these images: {format_name_list(found, _MAX_IMAGES_NAMED)}."
-
-
-def _require_images(selectors: Selectors, claims: Sequence[Claim]) -> None:
-    known = {claim.revision.image for claim in claims if claim.revision.image}
-    if missing := " or ".join(
-        repr(image[:300]) for image in selectors.images if image not in known
-    ):
-        where = f" of NodePool {selectors.pool}" if selectors.pool else ""
-        text = f"No node{where} has the image {missing}. {describe_images(claims)}"
-        if known.intersection(selectors.images):
-            text += f" Nothing was requested. Run the command again without {missing}."
-        raise UnknownImageError(text)
 
 
 def _has_image_drift(claim: Claim) -> bool:

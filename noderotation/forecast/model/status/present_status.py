@@ -8,7 +8,6 @@ from typing import Final
 from hooks.rotation.context import View
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.present import Action, Condition, NextStep, Present
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.failed_workloads import EXPIRY_NOTICE
@@ -159,10 +158,6 @@ def _late_node(life: SimulatedNode, what: str, cause: Cause, count: int) -> Obst
             text = "Rotate the node before it expires:"
         command = f"noderotation rotate --claim {claim.name} --now"
         return Obstacle(description, NextStep(Action.UNBLOCK, text, command))
-    return Obstacle(description, _remedy(claim, cause))
-
-
-def _remedy(claim: Claim, cause: Cause) -> NextStep:
     advice = causes.advice_for(cause, claim.pool).replace("node NAME", f"node {claim.node_name}")
     if cause.code == Reason.DISRUPTION_NOT_ALLOWED:
         advice = (
@@ -171,4 +166,4 @@ def _remedy(claim: Claim, cause: Cause) -> NextStep:
         )
         if first_pod := cause.detail.partition("; ")[0]:
             advice += f" {causes.with_period(first_pod)}"
-    return NextStep(Action.UNBLOCK, advice)
+    return Obstacle(description, NextStep(Action.UNBLOCK, advice))
