@@ -86,7 +86,7 @@ MUTANTS = (
                 "pass",
             ),
             Substitution(
-                "hooks/rotation/trust/verify/lanes.py",
+                "hooks/rotation/trust/verify/rules.py",
                 "return _verify_at_once(view, policy)",
                 "return Review()",
             ),

@@ -13,8 +13,8 @@ Two questions decide whether it loses that trust:
 
 1. A move asks whether its Pods go back. :mod:`.returns` keeps that record, which delays the next attempt.
 2. :mod:`.trial` asks whether the new nodes are faulty, whoever has launched them. :mod:`.setbacks` stores its
-   verdict, :mod:`.halt` stops the NodePool's rotations, and :mod:`.faulty_nodes` chooses the nodes that must
-   take no more Pods. :mod:`.halt_handover` does so if those are in another NodePool.
+   verdict. :mod:`.halt` stops the NodePool's rotations, and chooses the nodes that must take no more Pods.
+   :mod:`.halt_handover` passes the halt on if those nodes are in another NodePool.
 
 When the user changes the image again, the faulty nodes become Drifted, and :mod:`hooks.rotation.healing`
 replaces their dead Pods. The change alone does not end the halt.

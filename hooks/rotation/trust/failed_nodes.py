@@ -6,7 +6,7 @@ They never join the cluster, the first one turns NotReady, or a rotation without
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import Final
 
 from hooks.rotation.context import View
@@ -14,7 +14,6 @@ from hooks.rotation.health.recovery import moved_pods
 from hooks.rotation.health.trial import has_first_node_failed
 from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.name_lists import format_name_list
-from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.records import Revision, VerificationRecord
 from hooks.rotation.model.trial import Failure, Halt, Trial
@@ -93,12 +92,16 @@ def _unjoined_nodes(view: View, policy: Policy, trial: Trial | None) -> Halt | N
     if not old:
         return None
     working = {_machine_of(claim.revision) for claim in view.obs.claims if claim.ready}
-    unjoined = [
-        claim
-        for claim in view.obs.claims
-        if claim.revision.image and _machine_of(claim.revision) not in working
-        if not claim.drifted and _is_overdue(claim, policy, view.now)
-    ]
+    unjoined = []
+    for claim in view.obs.claims:
+        if claim.drifted or not claim.revision.image or _machine_of(claim.revision) in working:
+            continue
+        timeout = policy.ready_timeout
+        # Karpenter gives a node as long to register as the default limit.
+        if not claim.registered:
+            timeout = min(timeout, DEFAULT_POLICY.ready_timeout)
+        if claim.drain_start(view.now) - claim.created >= _SHARE_OF_TIMEOUT * timeout:
+            unjoined.append(claim)
     if not unjoined:
         return None
     # Any machine can fail to boot once. Karpenter deletes it, so its failure shows only in what it has left.
@@ -124,11 +127,3 @@ def _unjoined_nodes(view: View, policy: Policy, trial: Trial | None) -> Halt | N
 def _machine_of(revision: Revision) -> tuple[str, str]:
     """Return the parts of a revision that decide whether a node can boot and join."""
     return revision.image, revision.nodeclass_hash
-
-
-def _is_overdue(claim: Claim, policy: Policy, now: datetime) -> bool:
-    timeout: timedelta = policy.ready_timeout
-    # Karpenter gives a node as long to register as the default limit.
-    if not claim.registered:
-        timeout = min(timeout, DEFAULT_POLICY.ready_timeout)
-    return claim.drain_start(now) - claim.created >= _SHARE_OF_TIMEOUT * timeout

@@ -48,7 +48,6 @@ from hooks.rotation.model.records import (
     Broken,
     Unrecovered,
     VerificationRecord,
-    Workload,
 )
 from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.model.verdicts import Sign
@@ -201,16 +200,17 @@ def _current_trial(
     successors = {each.successor for each in tests}
     named = successors.union(so_far.nodes)
     own = {claim.name for claim in view.obs.claims}
-    new = [
-        claim
-        for claim in claims
-        # A Drifted node is left to healing, unless it is a successor that has been Drifted from its launch.
-        if (claim.node_name in successors and drifted_early(claim))
-        or (
-            not claim.drifted
-            and (claim.node_name in named or (claim.name in own and claim.created >= since))
-        )
-    ]
+    new = []
+    for claim in claims:
+        # A successor is on trial even if it has been Drifted from its launch.
+        if claim.node_name in successors and drifted_early(claim):
+            new.append(claim)
+            continue
+        # Any other Drifted node is left to healing.
+        if claim.drifted:
+            continue
+        if claim.node_name in named or (claim.name in own and claim.created >= since):
+            new.append(claim)
     latest = max((*(claim.created for claim in new[:1]), *starts[1:]), default=ALWAYS)
     # The last Drifted node can be lost before its replacement has started.
     has_current = any(claim.name in own and not claim.drifted for claim in claims)
@@ -302,23 +302,22 @@ def _failure_of_pods(view: View, trial: Trial, failures: Sequence[FailingPod]) -
     # A recovery proves nothing if the load may have gone, unless the old nodes have had the same trouble.
     worked = (e for e in witnesses if has_worked(e.verdict) and not old.fails_too(e.verdict))
     workloads = {each.workload.identity: each.workload for each in witnesses}
+    # Each workload gets the number of Ready Pods at which it has recovered.
+    with_targets = []
+    for workload in workloads.values():
+        health = read_health(view.reader, workload)
+        # An unready Pod that is older than the failure must not prolong the halt.
+        hung = sum(not pod.ready and not pod.is_newer(since) for pod in health.pods)
+        with_targets.append(workload._replace(ready=max(health.size - hung, 1)))
     return Halt(
         count=len(nodes),
         at=view.now.replace(microsecond=0),
         trial=failed,
-        workloads=tuple(_with_ready_target(view, each, since) for each in workloads.values()),
+        workloads=tuple(with_targets),
         claim=next((each.claim for each in rotations), ""),
         cause=next(filter(None, (quote_pod(each.pod) for each in witnesses)), ""),
         worked_for=max((int(time_to_fail(e.pod).total_seconds()) or 1 for e in worked), default=0),
     )
-
-
-def _with_ready_target(view: View, workload: Workload, since: datetime) -> Workload:
-    """Return the workload with the number of Ready Pods at which it has recovered."""
-    # An unready Pod that is older than the failure must not prolong the halt.
-    health = read_health(view.reader, workload)
-    hung = sum(not pod.ready and not pod.is_newer(since) for pod in health.pods)
-    return workload._replace(ready=max(health.size - hung, 1))
 
 
 def _failure_event(view: View, failure: FailingPod) -> EmitEvent:

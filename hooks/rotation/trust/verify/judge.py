@@ -19,7 +19,7 @@ from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, ListTooLongError
 from hooks.rotation.model.records import Broken, VerificationRecord, Workload
-from hooks.rotation.model.verdicts import Cause, State, Verdict
+from hooks.rotation.model.verdicts import Cause, State
 from hooks.rotation.state.records import recovery_deadline
 from hooks.rotation.trust.verify.review import Setback
 from hooks.rotation.trust.verify.successor import with_successor
@@ -29,19 +29,20 @@ def has_pod_with_time_left(
     view: View, safety: Safety, record: VerificationRecord, workload: Workload
 ) -> bool:
     """Return whether a replacement Pod needs more than the usual time to show how it is doing."""
-    # Pods that keep being replaced must not prolong the wait for ever.
     usual_end = recovery_deadline(record, safety, (workload,))
-    verdicts = judge_moved_pods(view.reader, record, safety, workload, view.now)
-    in_time = (each for each in verdicts if not each.is_healthy and view.now < each.deadline)
-    return any(
-        _deserves_more_time(each, safety) for each in in_time if not each.pod.is_newer(usual_end)
-    )
-
-
-def _deserves_more_time(verdict: Verdict, safety: Safety) -> bool:
-    has_long_probe = verdict.pod.probe_time > safety.recovery_timeout
-    # Only a single crash has time left by now, and it may not repeat.
-    return verdict.is_running_again or (verdict.state is State.STARTING and has_long_probe)
+    for verdict in judge_moved_pods(view.reader, record, safety, workload, view.now):
+        if verdict.is_healthy or verdict.deadline <= view.now:
+            continue
+        # Pods that keep being replaced must not prolong the wait for ever.
+        if verdict.pod.is_newer(usual_end):
+            continue
+        # Only a single crash has time left by now, and it may not repeat.
+        if verdict.is_running_again:
+            return True
+        # The Pod's own probes allow it a longer start.
+        if verdict.state is State.STARTING and verdict.pod.probe_time > safety.recovery_timeout:
+            return True
+    return False
 
 
 def judge_overdue(
