@@ -58,26 +58,6 @@ def _outcome(
     return None if _is_needed(view, governed, reader, eviction) else eviction
 
 
-def with_needed_nodes(
-    view: View, governed: Governed, reader: Reader, kept: Iterable[KeptPod]
-) -> Iterator[KeptPod]:
-    """Yield the kept Pods. The eviction counts as in vain where other Pods need the Node to stay open."""
-    for each in kept:
-        is_needed = True
-        with suppress(ReadError):
-            is_needed = _is_needed(view, governed, reader, each.eviction)
-        yield replace(each, eviction=replace(each.eviction, in_vain=is_needed))
-
-
-def _is_needed(view: View, governed: Governed, reader: Reader, eviction: Eviction) -> bool:
-    """Return whether other Pods would stay Pending if the Node were closed."""
-    claim = view.claim_named(eviction.claim)
-    if claim is None:
-        return False
-    candidate = governed.candidate(reader, claim, Mode.SURGE)
-    return not can_spare_node(candidate) or bool(stranded_follower(candidate, Jobs()))
-
-
 def _has_not_helped(
     view: View, examiner: Examiner, replacements: Sequence[Verdict], eviction: Eviction
 ) -> bool:
@@ -101,6 +81,26 @@ def _has_not_helped(
     if any(each.is_healthy for each in telling):
         return False
     return any(each.deadline <= view.now for each in telling)
+
+
+def _is_needed(view: View, governed: Governed, reader: Reader, eviction: Eviction) -> bool:
+    """Return whether other Pods would stay Pending if the Node were closed."""
+    claim = view.claim_named(eviction.claim)
+    if claim is None:
+        return False
+    candidate = governed.candidate(reader, claim, Mode.SURGE)
+    return not can_spare_node(candidate) or bool(stranded_follower(candidate, Jobs()))
+
+
+def with_needed_nodes(
+    view: View, governed: Governed, reader: Reader, kept: Iterable[KeptPod]
+) -> Iterator[KeptPod]:
+    """Yield the kept Pods. The eviction counts as in vain where other Pods need the Node to stay open."""
+    for each in kept:
+        is_needed = True
+        with suppress(ReadError):
+            is_needed = _is_needed(view, governed, reader, each.eviction)
+        yield replace(each, eviction=replace(each.eviction, in_vain=is_needed))
 
 
 def worth_keeping(view: View, evictions: Iterable[Eviction]) -> tuple[Eviction, ...]:

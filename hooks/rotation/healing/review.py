@@ -61,7 +61,12 @@ def review_healing(view: View) -> Upkeep:
         now = view.now.replace(microsecond=0)
         chosen = (cure.dead for cure in diagnosis.cures[:_MAX_EVICTIONS])
         evictions += (Eviction(dead.claim.name, dead.workload, now) for dead in chosen)
-    evictions += _removed_by_users(view, diagnosis)
+    # A kept Pod that a user has removed counts as evicted, so that its replacement avoids that Node. The Pod
+    # can have gone at any time since the last turn.
+    last_turn = (view.now - DEFAULT_RESYNC_DELAY).replace(microsecond=0)
+    for each in view.pool.healing.kept:
+        if each.claim in diagnosis.weighed and each.pod not in diagnosis.present:
+            evictions.append(replace(each.eviction, at=last_turn))
     unread = {claim.name for claim in eligible} - diagnosis.weighed
     kept = {each for each in view.pool.healing.kept if each.claim in unread}.union(diagnosis.kept)
     in_order = sorted(kept, key=lambda each: each.pod)[:_MAX_KEPT]
@@ -72,25 +77,6 @@ def review_healing(view: View) -> Upkeep:
         # Changes to Pods cause no sync.
         resync_after=_turn_length(view),
     )
-
-
-def _removed_by_users(view: View, diagnosis: Diagnosis) -> list[Eviction]:
-    """Return the evictions of the kept Pods that have gone, so that their replacements avoid those Nodes."""
-    # The Pod can have gone at any time since the last turn.
-    at = (view.now - DEFAULT_RESYNC_DELAY).replace(microsecond=0)
-    read = (each for each in view.pool.healing.kept if each.claim in diagnosis.weighed)
-    return [replace(each.eviction, at=at) for each in read if each.pod not in diagnosis.present]
-
-
-def _store(view: View, record: Healing) -> Upkeep:
-    wanted = None if record == NOTHING_TO_HEAL else record
-    if wanted == view.pool.repair:
-        return Upkeep()
-    return Upkeep({names.REPAIR: annotation_or_removal(wanted)})
-
-
-def _turn_length(view: View) -> timedelta:
-    return _BUSY_TURN if is_evicting(view.obs) else DEFAULT_RESYNC_DELAY
 
 
 def _is_in_use(view: View, policy: Policy) -> bool:
@@ -168,6 +154,17 @@ def _may_evict_now(view: View) -> bool:
     if all(claim.node_name in closed for claim in claims_to_close(view.obs)):
         return True
     return view.now - latest >= _TIME_TO_CLOSE
+
+
+def _turn_length(view: View) -> timedelta:
+    return _BUSY_TURN if is_evicting(view.obs) else DEFAULT_RESYNC_DELAY
+
+
+def _store(view: View, record: Healing) -> Upkeep:
+    wanted = None if record == NOTHING_TO_HEAL else record
+    if wanted == view.pool.repair:
+        return Upkeep()
+    return Upkeep({names.REPAIR: annotation_or_removal(wanted)})
 
 
 def _removal_of(view: View, cure: Cure) -> EvictDeadPod:

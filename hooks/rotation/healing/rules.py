@@ -8,8 +8,8 @@ are deleted if their PodDisruptionBudget (PDB) refuses. At the same time, the on
 database. Nothing blames its node, and a new Pod may be unable to pull its image. So that Pod is only
 detached, and is given back to its ReplicaSet when it recovers.
 
-:meth:`Examiner._weigh` asks the questions in order: is the Pod left alone, what is the evidence, how would it
-be removed, what keeps it, and is it its turn?
+:meth:`Examiner._weigh` asks the questions in order: what is the evidence, is the Pod left alone, how would it
+be removed, what keeps it, and is it its turn? The methods that answer them follow in the same order.
 """
 
 from collections import defaultdict
@@ -20,10 +20,11 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from hooks import names
 from hooks.rotation.checks.may_move.detach import can_detach
+from hooks.rotation.checks.may_start.closing import can_add_nodes
 from hooks.rotation.context import View
 from hooks.rotation.disruption.managed import heals_by_drift
-from hooks.rotation.healing.obstacles import obstacle_to_removal, refusal_of_dry_run
 from hooks.rotation.health.controllers import (
     first_unready_predecessor,
     read_health,
@@ -48,18 +49,20 @@ from hooks.rotation.health.verdict import (
 )
 from hooks.rotation.health.workload_keys import workload_key
 from hooks.rotation.model.durations import ALWAYS, ZERO
-from hooks.rotation.model.eviction import refusing_budgets
+from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
 from hooks.rotation.model.healing import TIME_TO_JUDGE, Eviction, KeptPod, Removal
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import Reader, ReadError, budgets_of
+from hooks.rotation.model.reader import Reader, ReadError, ReadFailure, budgets_of
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.verdicts import Cause, Sign, Verdict
+from hooks.rotation.move.movable import may_be_evicted
 from hooks.rotation.move.terms import PATIENCE_BESIDE_HEALTHY_PODS
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.present.workloads import moves_in_progress, time_to_start
 from hooks.rotation.state.halt import halt_of, may_replace_during_halt
+from hooks.rotation.successor.nodepool_limits import has_no_room_for
 
 MAX_WORKLOADS: Final = 15
 """How many workloads with dead Pods one sync reads."""
@@ -154,8 +157,13 @@ class Examiner:
                 pods = self._reader.pods_on(claim.node_name)
                 diagnosis.present.update(pod.key for pod in pods if not pod.deleting)
                 diagnosis.weighed.add(claim.name)
+        # The workloads of the latest decision cannot wait for their turn.
+        latest = (e for e in self._pool.evictions if e.at == self._pool.last_eviction)
+        decided = {each.workload.identity for each in latest}
+        first = sorted(undecided.keys() & decided)
+        others = share_of(sorted(undecided.keys() - decided), MAX_WORKLOADS, turn)
         with suppress(ReadError):
-            for identity in self._workloads_to_read(sorted(undecided), turn):
+            for identity in [*first, *others][:MAX_WORKLOADS]:
                 self._weigh(undecided[identity], diagnosis)
                 del undecided[identity]
         diagnosis.weighed -= {dead.claim.name for pods in undecided.values() for dead in pods}
@@ -176,14 +184,14 @@ class Examiner:
         cures = []
         for each in found:
             dead = replace(each, began=min(each.began, short)) if short > ALWAYS else each
-            evidence = _evidence_against_node(dead, elsewhere)
+            evidence = self._evidence_against_node(dead, elsewhere)
             if self._is_left_alone(dead, evidence, siblings, elsewhere):
                 continue
             removal = self._removal_of(dead, evidence)
             if removal is None:
                 continue
             cure = Cure(dead, evidence, removal)
-            if why := obstacle_to_removal(self._view, self._reader, self._policy, dead.pod):
+            if why := self._obstacle_to_removal(dead.pod):
                 diagnosis.kept += self._as_kept((cure,), why)
             elif self._may_go_now(cure, siblings, elsewhere):
                 cures.append(cure)
@@ -194,11 +202,22 @@ class Examiner:
         if _may_lack_a_quorum(workload, siblings):
             chosen = cures
         chosen = chosen or [min(cures, key=self._rank_as_scout)]
-        if why := refusal_of_dry_run(self._reader, chosen[0].dead.pod, chosen[0].removal):
+        if why := self._refusal_of_dry_run(chosen[0].dead.pod, chosen[0].removal):
             diagnosis.kept += self._as_kept(cures, why)
         else:
             # A Pod that is Ready between its crashes is removed only during the next one.
             diagnosis.cures += (each for each in chosen if not each.dead.pod.ready)
+
+    @staticmethod
+    def _evidence_against_node(dead: DeadPod, elsewhere: Sequence[Verdict]) -> Evidence:
+        """Return the strongest evidence. ``elsewhere`` are the workload's Pods on current nodes."""
+        if _healthy_alike(dead, elsewhere):
+            return Evidence.WORKS_ELSEWHERE
+        if dead.is_blamed:
+            return Evidence.BLAMED
+        if not has_worked(dead.verdict):
+            return Evidence.NEVER_WORKED
+        return Evidence.OLDER_THAN_DRIFT if dead.began <= dead.drifted_at else Evidence.NONE
 
     def _is_left_alone(
         self,
@@ -252,6 +271,24 @@ class Examiner:
             return None
         return Removal.DELETE
 
+    def _obstacle_to_removal(self, pod: Pod) -> str:
+        """Return why the Pod cannot be taken off its Node, as a clause after "because", or "" if it can."""
+        node = self._reader.node(pod.node_name)
+        if node is None:
+            return "its Node is gone"
+        if node.opted_out:
+            return f"its Node has {names.DO_NOT_DISRUPT}"
+        if not may_be_evicted(pod, self._now):
+            protection = do_not_disrupt_blocker(pod, self._now)
+            return f"it has {protection}" if protection else "only a drain can move it"
+        policy = self._policy
+        if policy.recreate and (not can_add_nodes(self._pool) or has_no_room_for(self._pool, node)):
+            return "the NodePool has no capacity for its replacement"
+        needs_window = not policy.repairs_outside_windows
+        if needs_window and open_occurrence(policy.windows, self._now) is None:
+            return "drift.repairOutsideWindows is false, and no maintenance window is open"
+        return ""
+
     def _may_go_now(
         self, cure: Cure, siblings: Sequence[Verdict], elsewhere: Sequence[Verdict]
     ) -> bool:
@@ -272,6 +309,73 @@ class Examiner:
             return True
         return not self._has_sent_a_scout(dead, siblings, elsewhere)
 
+    def _awaits_a_rotation(self, dead: DeadPod) -> bool:
+        """Return whether a rotation may have caused the failure, and may yet undo it."""
+        # A Pod that goes back needs the room on its old node.
+        if any(move.has_turned_back for _, move in moves_in_progress(self._view)):
+            return True
+        # The clients of a moved database recover when it does.
+        for lane in (lane for lane in self._pool.active_lanes if not lane.is_waiting):
+            record = lane.to_verify
+            if record is None or record.started > dead.began:
+                continue
+            if all(each.identity != dead.workload.identity for each in record.workloads):
+                return True
+        return False
+
+    def _is_next_node_in_doubt(self) -> bool:
+        """Return whether a move has gone back from a node like the next one, and no Pod works on any."""
+        changes = (each for each in self._pool.returns.standing if each.revision is not None)
+        if Cause.REVISION not in {each.points_to for entry in changes for each in entry.failures}:
+            return False
+        obs = self._view.obs
+        revision = expected_revision(obs)
+        return proven_at(self._reader, obs.claims, revision, self._policy.safety, self._now) is None
+
+    def _has_sent_a_scout(
+        self, dead: DeadPod, siblings: Sequence[Verdict], elsewhere: Sequence[Verdict]
+    ) -> bool:
+        """Return whether another Pod of the workload is on its way to a current node, or starts there."""
+        pods = [each.pod for each in siblings]
+        if not all(each.is_healthy for each in elsewhere) or not all(pod.node_name for pod in pods):
+            return True
+        for eviction in self._pool.evictions:
+            if not eviction.is_of(dead.workload) or not eviction.is_open(self._now):
+                continue
+            if eviction.claim != dead.claim.name:
+                return True
+            if any(pod.is_newer(eviction.at) for pod in pods):
+                return True
+            # A detached Pod belongs to an earlier attempt if it is on another node, or has its replacement.
+            is_detached = dead.pod.node_name in (pod.node_name for pod in pods if pod.detached)
+            attached = sum(not pod.detached for pod in pods)
+            if is_detached and attached < read_health(self._reader, dead.workload).size:
+                return True
+            # A StatefulSet creates the replacement only when the evicted Pod has stopped.
+            leaving = (pod for pod in self._reader.pods_on(dead.claim.node_name) if pod.deleting)
+            if dead.workload in map(workload_of, leaving):
+                return True
+        return False
+
+    def _rank_as_scout(self, cure: Cure) -> tuple[bool, bool, datetime, str]:
+        """Prefer a Pod that can go now, and then the one that has been chosen already."""
+        dead = cure.dead
+        return dead.pod.ready, not dead.is_chosen(self._view), dead.began, dead.pod.key
+
+    def _refusal_of_dry_run(self, pod: Pod, removal: Removal) -> str:
+        """Return why the API server would refuse the removal, so that no Node is closed in vain, or ""."""
+        # The choice of a detach includes its dry run.
+        if removal is Removal.DETACH:
+            return ""
+        if removal is Removal.DELETE:
+            denial = self._reader.deletion_denial(pod)
+            return denial and f"its PodDisruptionBudget refuses the eviction, and {denial}"
+        try:
+            denial = self._reader.eviction_denial(pod)
+        except ReadFailure:
+            return f"it lacks the permission to evict Pods (ClusterRole {names.EVICTION_ROLE})"
+        return denial and "an admission webhook or policy denies the eviction"
+
     def _as_kept(self, cures: Sequence[Cure], why: str) -> list[KeptPod]:
         """Return the records of the Pods that must go another way. That can page, so it needs evidence."""
         weak = {Evidence.NONE}
@@ -284,16 +388,6 @@ class Examiner:
         ]
 
     # --- What the rules read. ---
-
-    def _workloads_to_read(
-        self, found: Sequence[tuple[str, str, str]], turn: int
-    ) -> list[tuple[str, str, str]]:
-        decided = {
-            e.workload.identity for e in self._pool.evictions if e.at == self._pool.last_eviction
-        }
-        first = [each for each in found if each in decided]
-        others = [each for each in found if each not in decided]
-        return [*first, *share_of(others, MAX_WORKLOADS, turn)][:MAX_WORKLOADS]
 
     def _dead_pods_on(self, claim: Claim) -> Iterator[DeadPod]:
         drifted_at = min(claim.drifted_at, self._now)
@@ -332,70 +426,6 @@ class Examiner:
             return False
         claim = self._claims.get(node) or claim_of_node(self._reader, self._reader.node(node))
         return claim is None or not claim.drifted
-
-    def _awaits_a_rotation(self, dead: DeadPod) -> bool:
-        """Return whether a rotation may have caused the failure, and may yet undo it."""
-        # A Pod that goes back needs the room on its old node.
-        if any(move.has_turned_back for _, move in moves_in_progress(self._view)):
-            return True
-        # The clients of a moved database recover when it does.
-        for lane in (lane for lane in self._pool.active_lanes if not lane.is_waiting):
-            record = lane.to_verify
-            if record is None or record.started > dead.began:
-                continue
-            if all(each.identity != dead.workload.identity for each in record.workloads):
-                return True
-        return False
-
-    def _has_sent_a_scout(
-        self, dead: DeadPod, siblings: Sequence[Verdict], elsewhere: Sequence[Verdict]
-    ) -> bool:
-        """Return whether another Pod of the workload is on its way to a current node, or starts there."""
-        pods = [each.pod for each in siblings]
-        if not all(each.is_healthy for each in elsewhere) or not all(pod.node_name for pod in pods):
-            return True
-        for eviction in self._pool.evictions:
-            if not eviction.is_of(dead.workload) or not eviction.is_open(self._now):
-                continue
-            if eviction.claim != dead.claim.name:
-                return True
-            if any(pod.is_newer(eviction.at) for pod in pods):
-                return True
-            # A detached Pod belongs to an earlier attempt if it is on another node, or has its replacement.
-            is_detached = dead.pod.node_name in (pod.node_name for pod in pods if pod.detached)
-            attached = sum(not pod.detached for pod in pods)
-            if is_detached and attached < read_health(self._reader, dead.workload).size:
-                return True
-            # A StatefulSet creates the replacement only when the evicted Pod has stopped.
-            leaving = (pod for pod in self._reader.pods_on(dead.claim.node_name) if pod.deleting)
-            if dead.workload in map(workload_of, leaving):
-                return True
-        return False
-
-    def _is_next_node_in_doubt(self) -> bool:
-        """Return whether a move has gone back from a node like the next one, and no Pod works on any."""
-        changes = (each for each in self._pool.returns.standing if each.revision is not None)
-        if Cause.REVISION not in {each.points_to for entry in changes for each in entry.failures}:
-            return False
-        obs = self._view.obs
-        revision = expected_revision(obs)
-        return proven_at(self._reader, obs.claims, revision, self._policy.safety, self._now) is None
-
-    def _rank_as_scout(self, cure: Cure) -> tuple[bool, bool, datetime, str]:
-        """Prefer a Pod that can go now, and then the one that has been chosen already."""
-        dead = cure.dead
-        return dead.pod.ready, not dead.is_chosen(self._view), dead.began, dead.pod.key
-
-
-def _evidence_against_node(dead: DeadPod, elsewhere: Sequence[Verdict]) -> Evidence:
-    """Return the strongest evidence. ``elsewhere`` are the workload's Pods on current nodes."""
-    if _healthy_alike(dead, elsewhere):
-        return Evidence.WORKS_ELSEWHERE
-    if dead.is_blamed:
-        return Evidence.BLAMED
-    if not has_worked(dead.verdict):
-        return Evidence.NEVER_WORKED
-    return Evidence.OLDER_THAN_DRIFT if dead.began <= dead.drifted_at else Evidence.NONE
 
 
 def _may_lack_a_quorum(workload: Workload, siblings: Sequence[Verdict]) -> bool:
