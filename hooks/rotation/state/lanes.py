@@ -107,7 +107,12 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
     if it begins a move or reopens the move's successor, or if it deletes a node that shares a workload.
     """
     # The other lanes must see the move before they decide, so that they give it a head start.
-    if decision.step is Step.BEGIN_MOVE or _reopens_successor(turn, decision):
+    if decision.step is Step.BEGIN_MOVE:
+        return True
+    # They must also see that the move has reopened its successor.
+    is_open = decision.move is not None and not decision.move.closed
+    old = (claim for claim in turn.claims if claim.name == decision.claim)
+    if is_open and len(turn.pool.active_lanes) > 1 and any(claim.progress.closed for claim in old):
         return True
     # If the hook server fails to delete the placeholder Pod, Metacontroller does it after the response, which
     # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
@@ -118,9 +123,3 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
     return (is_pressing or is_costly) and any(
         isinstance(write, DeleteRotatedClaim) for write in decision.writes
     )
-
-
-def _reopens_successor(turn: Observation, decision: Decision) -> bool:
-    if decision.move is None or decision.move.closed or len(turn.pool.active_lanes) <= 1:
-        return False
-    return any(claim.progress.closed for claim in turn.claims if claim.name == decision.claim)

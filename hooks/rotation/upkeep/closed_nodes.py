@@ -103,22 +103,19 @@ def _still_closed_for_moves(view: View, decision: Decision) -> Iterator[tuple[st
     The decision knows only the move of one lane. A Node can also be closed for a move in another lane or
     NodePool, or because a move that has ended found it faulty.
     """
+    # The decision's own list is newer than the stored one.
+    decided = None if decision.move is None else decision.claim
     for node in _closed_nodes(view):
         # The Node is closed for Jobs or for a halt.
         if node.closed_for is None:
             continue
-        if view.pool.returns.suspects(node.name) or _has_other_move(view, decision, node):
+        # A Node names only the first move that has closed it. A return may need it to stay closed for longer.
+        first = None if node.is_closed_for_repair else node.closed_for
+        claims = chain((first,), _claims_that_go_back(view))
+        others = (name for name in claims if name and name != decided)
+        is_faulty = view.pool.returns.suspects(node.name)
+        if is_faulty or any(_keeps_closed(view, name, node) for name in others):
             yield node.name, Closing(Purpose.MOVE, node.closed_for)
-
-
-def _has_other_move(view: View, decision: Decision, node: Node) -> bool:
-    """Return whether any move but the decision's own keeps the Node closed."""
-    # The decision's own list is newer than the stored one.
-    decided = None if decision.move is None else decision.claim
-    # A Node names only the first move that has closed it. A return may need it to stay closed for longer.
-    first = None if node.is_closed_for_repair else node.closed_for
-    claims = chain((first,), _claims_that_go_back(view))
-    return any(_keeps_closed(view, name, node) for name in claims if name and name != decided)
 
 
 def _claims_that_go_back(view: View) -> Iterator[str]:
@@ -154,8 +151,13 @@ def _for_healing(view: View) -> Iterator[tuple[str, Closing]]:
     wanted = {claim.node_name: claim.name for claim in claims_to_close(view.obs)}
     # A Node whose closing was refused within the last minute is in `examined`.
     to_close = [n for n in wanted if n not in closed and cache_key(n) not in view.obs.examined]
-    if to_close and not _is_healing_current(view):
-        to_close = []
+    if to_close:
+        # The request can be stale or forged.
+        pool = None
+        with suppress(ReadError):
+            pool = view.reader.pool(view.pool.name)
+        if pool is None or pool.healing != view.pool.healing:
+            to_close = []
     for name in (*(name for name in wanted if name in closed), *to_close[:_MAX_HEALING_CHANGES]):
         yield name, Closing(Purpose.REPAIR, wanted[name])
     # The old node of a rotation is the way back, so it never waits for its turn.
@@ -167,26 +169,18 @@ def _for_healing(view: View) -> Iterator[tuple[str, Closing]]:
         yield node.name, Closing(Purpose.REPAIR, node.closed_for or "")
 
 
-def _is_healing_current(view: View) -> bool:
-    with suppress(ReadError):
-        # The request can be stale or forged.
-        pool = view.reader.pool(view.pool.name)
-        return pool is not None and pool.healing == view.pool.healing
-    return False
-
-
 def _for_halt(view: View) -> Iterator[tuple[str, Closing]]:
+    """Yield the faulty Nodes that the NodePool's halt keeps closed."""
     for name in faulty_nodes(view.pool, view.policy):
-        if view.shown_node(name).closed or _is_still_faulty(view, name):
+        if view.shown_node(name).closed:
             yield name, Closing(Purpose.HALT)
-
-
-def _is_still_faulty(view: View, node: str) -> bool:
-    # A Node whose closing was refused within the last minute is in `examined`.
-    if cache_key(node) in view.obs.examined:
-        return False
-    with suppress(ReadError):
+            continue
+        # A Node whose closing was refused within the last minute is in `examined`.
+        if cache_key(name) in view.obs.examined:
+            continue
         # The request can show a halt that has already ended.
-        pool = view.reader.pool(view.pool.name)
-        return pool is not None and node in faulty_nodes(pool, view.policy)
-    return False
+        pool = None
+        with suppress(ReadError):
+            pool = view.reader.pool(view.pool.name)
+        if pool is not None and name in faulty_nodes(pool, view.policy):
+            yield name, Closing(Purpose.HALT)

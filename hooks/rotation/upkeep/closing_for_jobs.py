@@ -79,22 +79,19 @@ def plan_for_jobs(view: View, decision: Decision, closed: list[Node]) -> JobsPla
         return _keeping(closed, {})
     if governed is None or jobs is None:
         obstacle = f"{_NOT_FAULTY}, and no valid RotationPolicy that waits for Jobs applies to the NodePool"
-    elif not (obstacle := pool_obstacle(governed.situation)):
-        if returning := _taking_pods_back(view, decision, closed):
-            return _keeping(closed, dict.fromkeys(returning, "its Pods may have to come back"))
-        return _Review(view, governed.situation, jobs, closed, busy).plan()
-    return _keeping(closed, {node.name: obstacle for node in closed})
-
-
-def _taking_pods_back(view: View, decision: Decision, closed: list[Node]) -> list[str]:
-    """Return the names of those closed Nodes whose move has stopped or is going back."""
-    found = []
+        return _keeping(closed, {node.name: obstacle for node in closed})
+    if obstacle := pool_obstacle(governed.situation):
+        return _keeping(closed, {node.name: obstacle for node in closed})
+    # A Node whose move has stopped or is going back is reopened.
+    returning = {}
     for claim in filter(None, map(view.claim_of, closed)):
         # The request does not show yet what this sync stores.
         move = decision.move if decision.move and decision.claim == claim.name else claim.progress
         if not move.is_advancing:
-            found.append(claim.node_name)
-    return found
+            returning[claim.node_name] = "its Pods may have to come back"
+    if returning:
+        return _keeping(closed, returning)
+    return _Review(view, governed.situation, jobs, closed, busy).plan()
 
 
 def _held_up_by_jobs(view: View, decision: Decision) -> list[Claim]:
@@ -176,22 +173,19 @@ class _Review:
             return ""
         if has_no_room_for(self._view.pool, node):
             return AT_LIMITS
-        if not self._can_start_by(claim, self._limit_for_staying_closed(since)):
+        # A Node that has been closed during a window may wait for the next window.
+        now = self._view.now
+        until = self._until
+        opens = self._situation.timetable.calendar.first_open(now)
+        if opens < NEVER and occurrences(self._situation.policy.windows, since, now):
+            until = max(until, add_clamped(opens, DEFAULT_RESYNC_DELAY))
+        if not self._can_start_by(claim, until):
             return f"{_NOT_FAULTY}, and its rotation cannot start within jobs.closeBefore"
         check = self._checks.get(claim)
         check = self._checks.confirm(claim) if check and check.obstacle else None
         if check is None or not check.obstacle:
             return ""
         return f"{_NOT_FAULTY}, and {check.obstacle}"
-
-    def _limit_for_staying_closed(self, closed_at: datetime) -> datetime:
-        """Return by when the rotation of a closed Node must be able to start."""
-        now = self._view.now
-        opens = self._situation.timetable.calendar.first_open(now)
-        # A Node that has been closed during a window may wait for the next window.
-        if opens < NEVER and occurrences(self._situation.policy.windows, closed_at, now):
-            return max(self._until, add_clamped(opens, DEFAULT_RESYNC_DELAY))
-        return self._until
 
     def _can_start_by(self, claim: Claim, until: datetime) -> bool:
         """Return whether the NodeClaim's turn could come by ``until``, if no other node were ahead of it.

@@ -16,10 +16,8 @@ from hooks.rotation.context import View
 from hooks.rotation.health.controllers import belongs_to
 from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, Reader, ReadError, remaining_claim
-from hooks.rotation.model.records import Workload
+from hooks.rotation.model.reader import WHOLE_LIST_LIMIT, ReadError, remaining_claim
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.model.writes import RestorePod
 from hooks.rotation.move.detached import is_replaced, is_superseded
@@ -50,21 +48,18 @@ def with_detached_pods(view: View, decision: Decision) -> Decision:
 
 
 def _restores(view: View, pods: Sequence[Pod]) -> list[RestorePod]:
-    judged = ((pod, _has_failed_for_good(view, pod)) for pod in pods)
-    return [RestorePod(p.namespace, p.name, failed, failed and p.ready) for p, failed in judged]
+    writes = []
+    for pod in pods:
+        is_healthy = judge(pod, view.now, view.terms).is_healthy
+        failed_for_good = not is_healthy and is_replaced(view.reader, pod)
+        is_between_crashes = failed_for_good and pod.ready
+        writes.append(RestorePod(pod.namespace, pod.name, failed_for_good, is_between_crashes))
+    return writes
 
 
 def _is_healing(view: View) -> bool:
     undecided = (each for each in view.pool.evictions if each.is_undecided(view.now))
     return any(each.workload.kind == names.DEPLOYMENT_KIND for each in undecided)
-
-
-def _workloads_in_move(reader: Reader, lane: Lane) -> list[Workload]:
-    """Return the workloads of the lane's move, while that is running."""
-    claim = remaining_claim(reader, lane.claim) if lane.is_moving else None
-    if claim is None or claim.progress.ended:
-        return []
-    return [each.workload for each in claim.progress.workloads]
 
 
 def _left_behind(view: View) -> list[Pod]:
@@ -83,14 +78,15 @@ def _is_needed(view: View, pod: Pod) -> bool:
     if any(claim.deleting and claim.node_name == pod.node_name for claim in view.obs.claims):
         return True
     lanes = (lane for pool in reader.pools() for lane in pool.active_lanes)
-    if any(belongs_to(pod, each) for lane in lanes for each in _workloads_in_move(reader, lane)):
-        return True
+    for lane in lanes:
+        claim = remaining_claim(reader, lane.claim) if lane.is_moving else None
+        if claim is None or claim.progress.ended:
+            continue
+        # A move needs the Pods of its workloads while it is running.
+        if any(belongs_to(pod, each.workload) for each in claim.progress.workloads):
+            return True
     evictions = (each for pool in reader.pools() for each in pool.evictions)
     is_awaited = any(belongs_to(pod, e.workload) for e in evictions if e.is_undecided(view.now))
     # Healing needs a dead Pod until it has recovered, or its workload is complete without it.
     is_dead = not judge(pod, view.now, view.terms).is_healthy
     return is_awaited and is_dead and not is_replaced(reader, pod)
-
-
-def _has_failed_for_good(view: View, pod: Pod) -> bool:
-    return not judge(pod, view.now, view.terms).is_healthy and is_replaced(view.reader, pod)

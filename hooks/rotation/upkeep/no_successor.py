@@ -23,24 +23,23 @@ _STANDSTILL: Final = timedelta(days=3)
 
 
 def review_successors(view: View, decision: Decision) -> Upkeep:
-    """Return the change to ``no-successor``, which leaves the Drifted nodes to Karpenter."""
-    stored = view.pool.no_successor
-    found = decision.reason.value if decision.reason in _CANNOT_START else stored
-    wanted = found if _is_stalled(view, found) else ""
-    return Upkeep({} if wanted == stored else {names.NO_SUCCESSOR: wanted or None})
+    """Return the change to ``no-successor``, which leaves the Drifted nodes to Karpenter.
 
-
-def _is_stalled(view: View, reason: str) -> bool:
-    """Return whether a node is past its drift deadline, and the rollout has come to a standstill."""
+    It is set while a node is past its drift deadline, and the rollout has come to a standstill.
+    """
     pool = view.pool
-    policy = view.policy
+    stored = pool.no_successor
+    removal = Upkeep({names.NO_SUCCESSOR: None} if stored else {})
     if view.is_paused:
-        return False
+        return removal
     # Each of these shows that attempts do start.
     if view.obs.placeholders or pool.is_under_suspicion:
-        return False
+        return removal
+    reason = decision.reason.value if decision.reason in _CANNOT_START else stored
     # One node that stays behind after a rollout must not cost the others their protection. But full limits
     # stop every node, also in the middle of a rollout.
     recently = view.now - _STANDSTILL if reason == Reason.NO_HEADROOM else ALWAYS
-    overdue = (claim for claim in view.obs.claims if drift_deadline(policy, claim) <= view.now)
-    return any(max(claim.drifted_at, recently) > pool.last_success for claim in overdue)
+    overdue = (claim for claim in view.obs.claims if drift_deadline(view.policy, claim) <= view.now)
+    if not any(max(claim.drifted_at, recently) > pool.last_success for claim in overdue):
+        return removal
+    return Upkeep({} if reason == stored else {names.NO_SUCCESSOR: reason})
