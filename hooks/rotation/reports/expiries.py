@@ -4,14 +4,12 @@ Such a node has missed its last window too, but is gone before that window close
 """
 
 from dataclasses import replace
-from datetime import datetime
 
 from hooks import names
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.name_lists import format_name_list
-from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.writes import EmitEvent, Notice
 from hooks.rotation.policy.calendar import calendar_of
 from hooks.rotation.policy.governance import resolve_governance
@@ -25,7 +23,17 @@ def expiry_events(obs: Observation) -> list[EmitEvent]:
     policy = resolve_governance(obs.policies, obs.pool).in_force
     if policy.dry_run:
         return []
-    expired = {c.name: at for c in obs.claims if (at := _expiry_in_window(policy, c, obs.now))}
+    expired = {}
+    for claim in obs.claims:
+        # noderotation itself has deleted a NodeClaim that is draining.
+        if claim.deleting_since is None or claim.state is ClaimState.DRAINING:
+            continue
+        # Only a recent expiry counts, and no deletion that came before it.
+        expiry = deadline(claim)
+        if claim.deleting_since < expiry or not ZERO <= obs.now - expiry <= REPORT_PERIOD:
+            continue
+        if calendar_of(policy, expiry).first_open(expiry) <= expiry:
+            expired[claim.name] = expiry
     if not expired:
         return []
     pool = obs.pool
@@ -40,13 +48,3 @@ def expiry_events(obs: Observation) -> list[EmitEvent]:
     )
     title = f"NodePool {pool.name} has lost nodes in their last window"
     return [replace(event, notice=Notice(title, advice, keeps_advice=True))]
-
-
-def _expiry_in_window(policy: Policy, claim: Claim, now: datetime) -> datetime | None:
-    """Return when Karpenter expired the NodeClaim, if that was recently and in an open window."""
-    if claim.deleting_since is None or claim.state is ClaimState.DRAINING:
-        return None
-    expiry = deadline(claim)
-    if claim.deleting_since < expiry or not ZERO <= now - expiry <= REPORT_PERIOD:
-        return None
-    return expiry if calendar_of(policy, expiry).first_open(expiry) <= expiry else None

@@ -63,7 +63,9 @@ def find_forced_pods(rotation: Rotation, since: datetime) -> ForcedPods:
     for pod in _pods_at_risk(rotation):
         last_look = _last_look(claim, since, pod.grace)
         if pod.deleting:
-            if _was_deleted_for(pod, deadline):
+            # A forced Pod was not evicted, and has until the node's deadline to stop.
+            was_evicted = any(kind == "DisruptionTarget" for kind, _, _ in pod.conditions)
+            if not was_evicted and deadline - pod.ends_by <= _ROUNDING:
                 forced.append(pod.key)
         elif rotation.now >= last_look:
             forced.append(pod.key)
@@ -111,10 +113,3 @@ def _last_look(claim: Claim, since: datetime, pod_grace: timedelta) -> datetime:
     # If the whole wait is short, a Pod may just not have had its turn to be evicted yet.
     wait = max(grace - pod_grace, ZERO)
     return add_clamped(since, wait - min(_LAST_LOOK, wait / 4))
-
-
-def _was_deleted_for(pod: Pod, deadline: datetime) -> bool:
-    """Return whether the Terminating Pod was not evicted, and has until the node's deadline to stop."""
-    was_evicted = any(kind == "DisruptionTarget" for kind, _, _ in pod.conditions)
-    ends_with_node = deadline - pod.ends_by <= _ROUNDING
-    return ends_with_node and not was_evicted

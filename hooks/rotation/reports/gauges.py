@@ -12,8 +12,9 @@ from typing import Final
 
 from hooks.rotation.context import View
 from hooks.rotation.disruption.protection import protection_gaps
+from hooks.rotation.health.drift import is_corrected
 from hooks.rotation.model.decision import Decision, PoolGauges, Trouble, Urgency
-from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, ZERO, elapsed, known
+from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, ZERO, add_clamped, elapsed, known
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.present import Present
@@ -25,16 +26,12 @@ from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline, effective_max_age
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from hooks.rotation.reports.failed_workloads import find_troubles
-from hooks.rotation.reports.incident import current_halt, is_halt_urgent
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import recorded_failures
-from hooks.rotation.reports.verifications import (
-    canary_of,
-    is_verification_overdue,
-    pending_verifications,
-)
+from hooks.rotation.reports.verifications import canary_of, pending_verifications
 from hooks.rotation.selection.candidates import is_eligible
 from hooks.rotation.state.halt import halt_of
+from hooks.rotation.state.records import recovery_deadline
 
 _LONG_HOLD: Final = timedelta(days=1)
 """A hold is reported as long after this time, even if no window has opened and closed meanwhile."""
@@ -99,6 +96,9 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         eligible = sum(is_eligible(governed.situation, claim) for claim in claims)
         ahead = len(governed.situation.ahead.starts)
     verifying = pending_verifications(pool)
+    # A verification is overdue when it has outlasted both its time to recover and `canarySoak`.
+    recovery_ends = (recovery_deadline(each, policy.safety, each.workloads) for each in verifying)
+    overdue = sum(now > add_clamped(end, policy.safety.canary_soak) for end in recovery_ends)
     return replace(
         base_figures,
         conflict=any(fatal_findings_of_policy(policy)),
@@ -114,9 +114,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         short_lead=len(short_lead_claims),
         next_window=next_opening(policy.windows, now),
         verifying=len(verifying),
-        verifications_overdue=sum(
-            is_verification_overdue(move, policy.safety, now) for move in verifying
-        ),
+        verifications_overdue=overdue,
         canary=canary_of(pool) is not None,
         halt=halt_of(pool, policy),
         halt_urgent=is_halt_urgent(view),
@@ -129,9 +127,15 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     )
 
 
+def is_halt_urgent(view: View) -> bool:
+    """Return whether the NodePool is halted, and its next node would be like the one that has failed."""
+    halt = halt_of(view.pool, view.policy)
+    return halt is not None and not is_corrected(view.obs, halt)
+
+
 def _present_for_alerts(view: View, troubles: Sequence[Trouble]) -> Present | None:
     """Return the present state while a failure pages. At other times, it is not worth any read."""
-    is_halted = current_halt(view) is not None
+    is_halted = halt_of(view.pool, view.policy) is not None
     if not is_halted and all(each.urgency is Urgency.NONE for each in troubles):
         return None
     # The workloads that page must be among the few that are read.

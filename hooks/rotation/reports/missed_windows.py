@@ -105,24 +105,23 @@ def _event_name(claim: Claim, closed: datetime) -> str:
 
 def _left_over(view: View, then: Situation) -> list[Claim]:
     """Return the NodeClaims that were due at the end of the window and still wait, most urgent first."""
-    # Neither a request nor drift has a time here, so only the first syncs can tell that it came in time.
     since_then = then.now < view.pool.due_before <= view.now
     at_once = view.now - then.now <= DEFAULT_RESYNC_DELAY and not since_then
     # A paused rotation will not delete its node.
     rotating = () if view.is_paused else then.claims_of_other_lanes
-    left = (
-        claim
-        for claim in view.obs.remaining_claims
-        if is_due(then.timetable, claim, then.now)
-        and claim.created <= then.now
-        and claim.name not in rotating
-        and new_revision_has_soaked(then, claim) is None
-        and (
-            at_once
-            or then.timetable.due_at(claim, then.now) <= then.now
-            or _event_name(claim, then.now + SECOND) in view.obs.failed_events
-        )
-    )
+    left = []
+    for claim in view.obs.remaining_claims:
+        if not is_due(then.timetable, claim, then.now):
+            continue
+        if claim.created > then.now or claim.name in rotating:
+            continue
+        # A node that waits for the soak of a new revision was not meant to be rotated yet.
+        if new_revision_has_soaked(then, claim) is not None:
+            continue
+        # Neither a request nor drift has a time here, so only the first syncs can tell that it came in time.
+        came_in_time = at_once or then.timetable.due_at(claim, then.now) <= then.now
+        if came_in_time or _event_name(claim, then.now + SECOND) in view.obs.failed_events:
+            left.append(claim)
     return sorted(left, key=order_key)
 
 
@@ -187,8 +186,13 @@ def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | No
     if _has_missed_last_window(then, claim):
         return event_about(claim, name, names.WINDOW_MISSED, note, view.now, LAST_WINDOW)
     event = event_about(claim, name, names.WINDOW_MISSED, note, view.now)
+    # The topic is that of the Warning that may have reported the node's wait already.
+    if any(_is_in_window(then, each.at) for each in then.pool.returns.of_claim(claim.name)):
+        return replace(event, topic=Reason.WAITING_AFTER_RETURN)
     # No earlier Warning about the node's Jobs has the remark.
-    return replace(event, topic=_topic(then, claim, None if remark else blocker))
+    if blocker is None or remark:
+        return replace(event, topic=names.WINDOW_MISSED)
+    return replace(event, topic=blocker.reason)
 
 
 def _remark_on_closing(view: View, then: Situation, claim: Claim) -> str:
@@ -204,10 +208,3 @@ def _remark_on_closing(view: View, then: Situation, claim: Claim) -> str:
         f" The node still takes new Jobs, because jobs.maxClosedNodes lets only {limit} node(s) be closed."
         " Raise it to empty more nodes at once."
     )
-
-
-def _topic(then: Situation, claim: Claim, blocker: StartBlocker | None) -> str:
-    """Return the topic of the Warning that may have reported the node's wait already."""
-    if any(_is_in_window(then, each.at) for each in then.pool.returns.of_claim(claim.name)):
-        return Reason.WAITING_AFTER_RETURN
-    return names.WINDOW_MISSED if blocker is None else blocker.reason

@@ -45,13 +45,19 @@ def pull_failed(wanted: Mapping[str, WantedImage], status: PullStatus) -> str:
     if not named:
         return f"An image cannot be pulled. {_quote(status)}"
     image = wanted[max(named, key=lambda key: len(references[key]))]
-    text = f"{_describe(image)} cannot be pulled. {_quote(status)}"
+    subject = f"Image {image.reference[: 2 * _MAX_NAME]} of Pod {image.pod.key[:_MAX_NAME]}"
+    text = f"{subject} cannot be pulled. {_quote(status)}"
     if image.pod.has_pull_secrets:
         text += (
             ". That Pod has imagePullSecrets. If the image is private, name a Secret for it in"
             " spec.prePull.imagePullSecrets"
         )
     return text
+
+
+def _is_mentioned(reference: str, message: str) -> bool:
+    pattern = rf"(?<![\w.-]){re.escape(reference)}(:latest)?(?![\w./@-]|:\w)"
+    return re.search(pattern, message) is not None
 
 
 def timed_out(
@@ -155,15 +161,6 @@ def _skipped(images: ImageList) -> str:
         )
         parts.append(f"The pre-pull skips image names that are not valid: {listed}.")
     return " ".join(parts)
-
-
-def _is_mentioned(reference: str, message: str) -> bool:
-    pattern = rf"(?<![\w.-]){re.escape(reference)}(:latest)?(?![\w./@-]|:\w)"
-    return re.search(pattern, message) is not None
-
-
-def _describe(image: WantedImage) -> str:
-    return f"Image {image.reference[: 2 * _MAX_NAME]} of Pod {image.pod.key[:_MAX_NAME]}"
 
 
 def _quote(status: PullStatus) -> str:

@@ -9,7 +9,6 @@ from dataclasses import replace
 from hooks import names
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import ALWAYS, format_timestamp
-from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.writes import EmitEvent, Notice
 from hooks.rotation.reports.events import event_about, event_name
@@ -48,7 +47,12 @@ def with_request_completed_event(obs: Observation, decision: Decision) -> Decisi
 def drift_rollout_events(obs: Observation, decision: Decision) -> tuple[EmitEvent, ...]:
     """Return an Event if the decision completes the rotation of the NodePool's last Drifted node."""
     pool = obs.pool
-    if decision.step is not Step.COMPLETED or not _was_drifted(obs.lane):
+    if decision.step is not Step.COMPLETED:
+        return ()
+    # The old NodeClaim is gone by now, so only the lane shows whether it was Drifted.
+    record = obs.lane.record
+    has_changed = record.outdated or record.new not in {None, record.old}
+    if obs.lane.for_drift != obs.lane.anchor and not has_changed:
         return ()
     if not obs.claims or any(claim.drifted for claim in obs.claims):
         return ()
@@ -62,14 +66,6 @@ def drift_rollout_events(obs: Observation, decision: Decision) -> tuple[EmitEven
     )
     note = "noderotation has rotated the NodePool's last Drifted node."
     return (_with_notice(event_about(pool, name, names.DRIFT_ROLLOUT_COMPLETED, note, obs.now)),)
-
-
-def _was_drifted(lane: Lane) -> bool:
-    """Return whether the old node of the lane's rotation was Drifted. Its NodeClaim is gone by now."""
-    if lane.for_drift == lane.anchor:
-        return True
-    record = lane.record
-    return record.outdated or record.new not in {None, record.old}
 
 
 def _with_notice(event: EmitEvent) -> EmitEvent:

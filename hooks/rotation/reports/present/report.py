@@ -6,10 +6,10 @@ from hooks.rotation.context import View
 from hooks.rotation.model.present import NO_STEP, Present
 from hooks.rotation.model.records import Workload
 from hooks.rotation.reports.failed_workloads import MAX_READ_WORKLOADS
-from hooks.rotation.reports.incident import current_halt
 from hooks.rotation.reports.present.next_step import steps_after_failures
 from hooks.rotation.reports.present.stops import describe_failures, find_obstacles
 from hooks.rotation.reports.present.workloads import read_states
+from hooks.rotation.state.halt import halt_of
 
 
 def present_of(
@@ -19,7 +19,7 @@ def present_of(
 
     This reads up to ``most`` workloads. A failed read makes a workload unknown, and raises no error.
     """
-    halt = current_halt(view)
+    halt = halt_of(view.pool, view.policy)
     states = read_states(view, workloads, most)
     obstacles = find_obstacles(view)
     stops = (*describe_failures(view, halt), *(each.description for each in obstacles))

@@ -13,7 +13,7 @@ from hooks.rotation.model.present import Action
 from hooks.rotation.model.records import Broken, Unrecovered, Workload
 from hooks.rotation.model.trial import Halt, Trial
 from hooks.rotation.reports.failed_workloads import find_troubles
-from hooks.rotation.reports.incident import is_halt_urgent
+from hooks.rotation.reports.gauges import is_halt_urgent
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.state.records import to_annotation
 from tests.support.forecast.dumps import (
