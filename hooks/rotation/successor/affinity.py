@@ -72,16 +72,14 @@ def node_affinity(
             or [_match_expressions(required)]
         }
         affinity["requiredDuringSchedulingIgnoredDuringExecution"] = terms
-    # Avoiding hosts is only a preference, because Karpenter provisions no node for a Pod with a
-    # hostname requirement. Only the first 100 hostnames are used.
-    preferences = [*_preferred_terms(preferred, size), *_avoid_hosts_terms(avoided)]
+    preferences = _preferred_terms(preferred, size, avoided)
     return affinity | omit_empty(preferredDuringSchedulingIgnoredDuringExecution=preferences)
 
 
 def _preferred_terms(
-    preferred: tuple[Requirement, ...], size: tuple[Requirement, ...]
+    preferred: tuple[Requirement, ...], size: tuple[Requirement, ...], avoided: Iterable[str]
 ) -> list[Manifest]:
-    """Return weighted node affinity terms that favor nodes with the ``preferred`` labels."""
+    """Return the weighted terms of :func:`node_affinity`, the highest weight first."""
     keys = dict.fromkeys(requirement.key for requirement in preferred)
     groups = [tuple(item for item in preferred if item.key == key) for key in keys]
     # The term with the highest weight asks for all the labels at once. If there are several labels,
@@ -93,19 +91,14 @@ def _preferred_terms(
         terms += (_weighted_term(_WEIGHT_ONE_PREFERRED, (*group, *size)) for group in groups)
     if size:
         terms.append(_weighted_term(_WEIGHT_SIZE, size))
-    return terms
-
-
-def _avoid_hosts_terms(hosts: Iterable[str]) -> list[Manifest]:
-    """Return a weighted affinity term that prefers nodes other than ``hosts``, or [] if there are none."""
-    # A name that is not a valid label value cannot be any node's hostname label, and would make the
-    # whole Pod invalid.
-    valid = (host for host in dict.fromkeys(hosts) if _LABEL_VALUE.fullmatch(host))
+    # Avoiding hosts is only a preference, because Karpenter provisions no node for a Pod with a hostname
+    # requirement. A name that is not a valid label value would make the whole Pod invalid.
+    valid = (host for host in dict.fromkeys(avoided) if _LABEL_VALUE.fullmatch(host))
     hostnames = tuple(sorted(islice(valid, _MAX_AVOIDED_HOSTS)))
-    if not hostnames:
-        return []
-    avoid = Requirement(names.HOSTNAME_LABEL, "NotIn", hostnames)
-    return [_weighted_term(_WEIGHT_AVOIDED_HOSTS, (avoid,))]
+    if hostnames:
+        avoid = Requirement(names.HOSTNAME_LABEL, "NotIn", hostnames)
+        terms.append(_weighted_term(_WEIGHT_AVOIDED_HOSTS, (avoid,)))
+    return terms
 
 
 def _weighted_term(weight: int, requirements: tuple[Requirement, ...]) -> Manifest:

@@ -194,6 +194,11 @@ def _check_host_ports(moving_pods: Sequence[Pod], host_pods: Sequence[Pod]) -> I
     )
 
 
+def _ports_conflict(one: HostPort, other: HostPort) -> bool:
+    same = (one.port, one.protocol) == (other.port, other.protocol)
+    return same and (not one.address or other.address in {"", one.address})
+
+
 def _check_claimed_devices(
     moving_pods: Sequence[Pod], host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
@@ -204,11 +209,6 @@ def _check_claimed_devices(
         if pod.claims_devices and rivals:
             why = f"has resourceClaims, and Pod {rivals[0].key} may be using the Node's devices"
             yield FitFailure(pod, AvoidReason.OCCUPIED, why)
-
-
-def _ports_conflict(one: HostPort, other: HostPort) -> bool:
-    same = (one.port, one.protocol) == (other.port, other.protocol)
-    return same and (not one.address or other.address in {"", one.address})
 
 
 def _check_anti_affinity(

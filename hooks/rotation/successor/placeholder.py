@@ -168,9 +168,8 @@ def build_placeholder(
     if isinstance(label_requirements, str):
         return label_requirements
     sizing = compute_placeholder_size(pool, claim, node, pods, context.daemon_sets)
-    requests = sizing.requests
-    if _should_force_new_node(pool, claim, node, context.avoided):
-        requests = max_resources(requests, _requests_forcing_new_node(claim, sizing))
+    forcing = _requests_forcing_new_node(pool, claim, node, sizing, context.avoided)
+    requests: Resources = max_resources(sizing.requests, forcing)
     # Karpenter provisions no node for a resource that it does not know. After an attempt that got no
     # node, ask for the old instance type instead, which may have the resource.
     unknown = (
@@ -281,30 +280,28 @@ def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:
     return (Requirement(names.SURGE_FOR, "DoesNotExist"), own)
 
 
-def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozenset[str]) -> bool:
-    """Return whether to enlarge the placeholder Pod so that Karpenter must provision a new node for it.
+def _requests_forcing_new_node(
+    pool: Pool, claim: Claim, node: Node, sizing: PlaceholderSize, avoided: frozenset[str]
+) -> Resources:
+    """Return a CPU request so large that Karpenter has to provision a new node for the placeholder Pod.
 
-    Otherwise the Pod may be scheduled on an existing node. ``avoided`` contains the reasons why this
-    rotation attempt has rejected nodes as replacements, such as "small".
+    Return an empty dict if the Pod may be scheduled on an existing node. ``avoided`` contains the reasons why
+    this rotation attempt has rejected nodes as replacements, such as "small".
     """
-    # Force a new node only if this attempt has already rejected a node other than the old one, and a
-    # node as large as the old one is likely to be available.
-    if not avoided - {AvoidReason.CANDIDATE} or exceeded_limits(pool, instance_capacity(claim)):
-        return False
+    # Force a new node only if this attempt has already rejected a node other than the old one.
+    if not avoided - {AvoidReason.CANDIDATE}:
+        return {}
+    # A node as large as the old one must fit the limits, and should be likely to be available.
+    if exceeded_limits(pool, instance_capacity(claim)):
+        return {}
     allowed = all(
         labels_satisfy(rule, node.labels) for rule in pool.requirements if rule.key in node.labels
     )
     got_no_node = claim.spread_relaxed or count_capacity_failures(claim) > 0
-    return AvoidReason.SMALL in avoided or (allowed and not got_no_node)
-
-
-def _requests_forcing_new_node(claim: Claim, sizing: PlaceholderSize) -> Resources:
-    """Return a CPU request so large that Karpenter has to provision a new node for the placeholder Pod.
-
-    Return an empty dict if DaemonSets use all of the old node's CPU.
-    """
+    if AvoidReason.SMALL not in avoided and (got_no_node or not allowed):
+        return {}
     # A Pod cannot ask for a new node explicitly. It can only request more than the existing nodes have
-    # free. So request 90% of the CPU that the old node has left after its DaemonSets.
+    # free. So request 90% of the CPU that the old node has left after its DaemonSets, if they leave any.
     free = claim.allocatable.get("cpu", 0) - sizing.daemons.get("cpu", 0)
     return {"cpu": Fraction(floor(free * _NEW_NODE_CPU_SHARE * 1000), 1000)} if free > 0 else {}
 

@@ -188,24 +188,19 @@ def combine_pod_constraints(
 
 def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Term:
     """Return a copy of ``term`` that asks for the old node's instance type instead of agent-added labels."""
-    rest = tuple(
-        requirement
-        for requirement in term
-        if not _needs_agent_label(requirement, pool_requirements, old)
-    )
+    rest: Term = ()
+    for requirement in term:
+        key = requirement.key
+        met_by_old_node = requires_label(requirement) and labels_satisfy(requirement, old.labels)
+        in_agent_domain = f".{key.rpartition('/')[0]}".endswith(_AGENT_LABEL_DOMAINS)
+        is_from_agent = in_agent_domain and not is_known_to_karpenter(key, pool_requirements)
+        if not (met_by_old_node and is_from_agent):
+            rest += (requirement,)
     # The same instance type should get the same labels. If the NodePool no longer allows the old instance
     # type, the label requirements are removed without a replacement.
     if rest == term:
         return term
     return (*rest, *require_same_instance_type(old.labels, pool_requirements))
-
-
-def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: Node) -> bool:
-    """Return whether the requirement needs a label that was added to the old node after startup."""
-    key = requirement.key
-    met_by_old_node = requires_label(requirement) and labels_satisfy(requirement, old.labels)
-    in_agent_domain = f".{key.rpartition('/')[0]}".endswith(_AGENT_LABEL_DOMAINS)
-    return met_by_old_node and in_agent_domain and not is_known_to_karpenter(key, pool_requirements)
 
 
 def _add_term(

@@ -158,12 +158,14 @@ def _check_other_instance_types(
     # the new node's labels cannot be checked in time.
     if not conflicting_requirement(type_key, old.labels, pool.requirements):
         return None
-    for key in label_requirements:
-        if (
-            is_determined_by(key, type_key)
-            and key not in template_keys
-            and _is_restrictive(label_requirements[key])
-        ):
+    for key, term in label_requirements.items():
+        if key in template_keys or not is_determined_by(key, type_key):
+            continue
+        # Any new node meets requirements that only exclude values, or that accept both amd64 and arm64.
+        any_arch = all(
+            labels_satisfy(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64")
+        )
+        if any(map(requires_label, term)) and not any_arch:
             return (
                 f"The node's Pods depend on the label {key} ({old.labels.get(key)} on this"
                 " node). The NodePool no longer allows the instance type"
@@ -171,16 +173,6 @@ def _check_other_instance_types(
                 " requirement for that label to the NodePool's template"
             )
     return None
-
-
-def _is_restrictive(term: Sequence[Requirement]) -> bool:
-    """Return whether a node selector term needs a label that a new node might lack, such as ``disk=ssd``."""
-    any_arch = all(
-        labels_satisfy(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64")
-    )
-    # Requirements are not restrictive if they only exclude values, or if they accept both amd64 and
-    # arm64.
-    return any(map(requires_label, term)) and not any_arch
 
 
 def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
