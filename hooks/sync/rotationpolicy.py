@@ -19,7 +19,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.reports.ready_condition import CONDITION_TRUE, group_selected_pools
 from hooks.rotation.reports.status import PolicyStatus, PoolStatus, status_of
-from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED, UNPROTECTED
+from hooks.rotation.reports.trouble_conditions import UNPROTECTED
 from hooks.sync.nodepool import to_seconds
 
 
@@ -92,15 +92,8 @@ def _conditions(status: PolicyStatus) -> list[dict[str, str]]:
     ready = status.ready
     # Ready stays first, because users read it as `.status.conditions[0]`.
     conditions = [_condition(READY, ready.status, ready.reason.value, ready.message, ready.since)]
-    for kind, trouble in (
-        (HALTED, status.halted),
-        (RETURNED, status.returned),
-        (UNPROTECTED, status.unprotected),
-    ):
-        if trouble is not None:
-            conditions.append(
-                _condition(kind, CONDITION_TRUE, trouble.reason, trouble.message, trouble.since)
-            )
+    for kind, each in status.troubles.items():
+        conditions.append(_condition(kind, CONDITION_TRUE, each.reason, each.message, each.since))
     return conditions
 
 

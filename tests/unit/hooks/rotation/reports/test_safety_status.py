@@ -38,8 +38,7 @@ def status(
 
 def test_a_halt_is_described_in_its_own_condition_and_leaves_the_policy_ready() -> None:
     shown = status(HALTED, replace(POOL, name="web"))
-    assert shown.halted is not None
-    assert shown.halted.message == f"NodePool api: {describe_halt('api', HALT)}"
+    assert shown.troubles["Halted"].message == f"NodePool api: {describe_halt('api', HALT)}"
     assert (shown.ready.status, shown.held_by) == ("True", ("halted",))
     assert "`noderotation status api`" in shown.ready.message
     assert [(pool.phase, pool.halted) for pool in shown.pools] == [
@@ -50,7 +49,7 @@ def test_a_halt_is_described_in_its_own_condition_and_leaves_the_policy_ready() 
 
 def test_a_failure_that_does_not_halt_the_pool_adds_no_condition() -> None:
     shown = status(HALTED, policy=replace(POLICY, safety=Safety(failure_threshold=2)))
-    assert (shown.halted, shown.held_by, shown.pools[0].halted) == (None, (), False)
+    assert (shown.troubles, shown.held_by, shown.pools[0].halted) == ({}, (), False)
 
 
 @pytest.mark.parametrize(
@@ -64,14 +63,12 @@ def test_a_failure_that_does_not_halt_the_pool_adds_no_condition() -> None:
 def test_the_transition_time_stays_while_any_pool_is_halted(
     previous: PreviousCondition | None, since: datetime
 ) -> None:
-    condition = status(HALTED, shown=previous).halted
-    assert condition is not None
+    condition = status(HALTED, shown=previous).troubles["Halted"]
     assert condition.since == since
 
 
 def test_the_message_describes_three_halted_pools_and_names_the_others() -> None:
-    condition = status(*(replace(HALTED, name=name) for name in "abcde")).halted
-    assert condition is not None
+    condition = status(*(replace(HALTED, name=name) for name in "abcde")).troubles["Halted"]
     assert condition.message.count("Rotations are halted.") == 3
     assert condition.message.endswith("These NodePools are halted too: d, e.")
 
@@ -79,8 +76,7 @@ def test_the_message_describes_three_halted_pools_and_names_the_others() -> None
 def test_long_names_in_the_annotations_are_cut_to_what_the_crd_accepts() -> None:
     move = replace(CANARY, claim="x" * 40_000)
     shown = status(with_lane(replace(POOL, halt=replace(HALT, claim=move.claim)), verifying=move))
-    assert shown.halted is not None
-    assert len(shown.halted.message) == MAX_MESSAGE_LENGTH
+    assert len(shown.troubles["Halted"].message) == MAX_MESSAGE_LENGTH
     assert shown.pools[0].canary == "x" * 253
 
 
