@@ -19,6 +19,7 @@ from hooks.rotation.move.wording import return_advice
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.policy.zones import load_zone
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.state.halt import describe_halt
 from noderotation.forecast import check_report
 from noderotation.forecast.drift_outlook import DriftOutlook
@@ -26,7 +27,6 @@ from noderotation.forecast.inputs import Note
 from noderotation.forecast.model.comparison.alone import build_alone
 from noderotation.forecast.model.comparison.comparison import Comparison, compare
 from noderotation.forecast.model.comparison.pod_risks import PodRisk, find_pod_risks
-from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.event_queue import ProgressCallback
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.model.engine.job_ends import SHORTEST_REST
@@ -383,7 +383,7 @@ def _overdue_findings(plan: PoolPlan, now: datetime) -> Iterator[Finding]:
     for first, *others in by_cause.values():
         sentences = [first.describe(now)]
         if first.cause.detail:
-            sentences.append(causes.with_period(first.cause.detail))
+            sentences.append(with_period(first.cause.detail))
         if others:
             sentences.append(f"The same cause delays {counted(len(others), 'more node')}.")
         yield Finding("warning", ObjectCode.MAX_AGE_EXCEEDED, " ".join(sentences))

@@ -9,11 +9,12 @@ from hooks.drain.model import Deployment
 from hooks.protocol.apps import parse_deployment
 from hooks.protocol.drain_settings import parse_literal_env, parse_namespace_selector
 from hooks.protocol.errors import ShapeError
+from hooks.protocol.ownership import dict_at
 from hooks.protocol.storage import is_single_node_claim
 from hooks.settings import OPTIONS
 from noderotation.console import InputError
 from noderotation.forecast.model.engine.graceful_drain import DrainRules
-from noderotation.inputs.documents import Document, mapping_at, parse_document
+from noderotation.inputs.documents import Document, parse_document
 
 WEBHOOKS: Final = "ValidatingWebhookConfiguration"
 _KEYS: Final = {
@@ -41,7 +42,7 @@ class DrainObjects:
         if kind == "Deployment":
             # A manifest has no UID. A Deployment that is invalid in another way counts as missing.
             with suppress(ShapeError):
-                meta = {"uid": name, **mapping_at(value, "metadata")}
+                meta = {"uid": name, **dict_at(value, "metadata")}
                 parsed = parse_deployment({**value, "metadata": meta})
                 self.deployments[key] = replace(parsed, template={})
                 if name == names.EVICTION_SERVER:
@@ -52,11 +53,11 @@ class DrainObjects:
             selector = parse_document(parse_namespace_selector, document)
             self._rules = replace(self._rules, selector=selector or self._rules.selector)
         elif (kind, name) == ("ConfigMap", names.DRAIN_CONFIG_MAP):
-            self._data = dict(mapping_at(value, "data"))
+            self._data = dict(dict_at(value, "data"))
             self._rules = replace(self._rules, has_settings=True)
             return True
         elif kind == "Namespace":
-            labels = mapping_at(value, "metadata", "labels")
+            labels = dict_at(value, "metadata", "labels")
             self._namespaces[name] = {label: str(text) for label, text in labels.items()}
             return True
         return False

@@ -5,8 +5,9 @@ from pathlib import PurePath
 from typing import Final
 
 from hooks import names
+from hooks.protocol.ownership import dict_at
 from noderotation.console import InputError
-from noderotation.inputs.documents import Document, Json, mapping_at, text_at
+from noderotation.inputs.documents import Document, Json, text_at
 from noderotation.inputs.merging import AUTOSCALER, PDB, differences
 from noderotation.inputs.modelled import configures_drain, type_of
 
@@ -82,7 +83,7 @@ def split_for_forecast(documents: Sequence[Document]) -> tuple[list[Document], l
 
 def _is_from_server(document: Document) -> bool:
     """Return whether the object has been dumped, even if its UID was removed afterwards."""
-    meta = mapping_at(document.value, "metadata")
+    meta = dict_at(document.value, "metadata")
     return bool(meta.get("uid") or meta.get("resourceVersion") or meta.get("creationTimestamp"))
 
 
@@ -121,7 +122,7 @@ def _changes(first: Document, later: Document, dump_files: set[str]) -> bool:
 
 def _is_edited_copy(first: Json, later: Json) -> bool:
     """Return whether a dumped object was edited by hand. The API server would have raised its generation."""
-    old, new = (mapping_at(each, "metadata").get("generation") for each in (first, later))
+    old, new = (dict_at(each, "metadata").get("generation") for each in (first, later))
     # Karpenter would also have renewed its hash, which a server-side dry run does not do.
     hashes = [
         text_at(each, "metadata", "annotations", names.NODEPOOL_HASH_ANNOTATION)

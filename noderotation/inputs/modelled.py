@@ -5,10 +5,10 @@ from typing import Final
 
 from hooks import names
 from hooks.protocol.disruption import parse_disruption
-from hooks.protocol.ownership import member_at
+from hooks.protocol.ownership import dict_at, member_at
 from hooks.rotation.disruption.budgets import drift_budgets_of
 from hooks.rotation.model.disruption import without_default_reasons
-from noderotation.inputs.documents import Json, mapping_at, text_at
+from noderotation.inputs.documents import Json, text_at
 from noderotation.inputs.merging import AUTOSCALER, PDB, Path, differences
 
 _MARKS: Final = ("metadata.labels", "metadata.annotations")
@@ -116,8 +116,8 @@ def _items_at(pool: Json, path: Path) -> list[Json]:
 
 def _may_scale(old: Json, new: Json) -> bool:
     """Return whether the new bounds of a HorizontalPodAutoscaler may exclude today's number of Pods."""
-    spec = mapping_at(new, "spec")
-    current = mapping_at(old, "status").get("currentReplicas")
+    spec = dict_at(new, "spec")
+    current = dict_at(old, "status").get("currentReplicas")
     lowest = spec.get("minReplicas", 1)
     highest = spec.get("maxReplicas")
     if isinstance(lowest, int) and isinstance(current, int) and isinstance(highest, int):

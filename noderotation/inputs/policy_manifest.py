@@ -6,15 +6,16 @@ The parsed policy does not show them, because it cannot tell a default from what
 from collections.abc import Iterator
 from functools import partial
 
+from hooks.protocol.ownership import dict_at
 from hooks.protocol.policy_formats import NO_DEADLINE
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
-from noderotation.inputs.documents import Json, mapping_at
+from noderotation.inputs.documents import Json
 
 
 def ignored_settings(policy: Json) -> Iterator[Finding]:
     """Yield a warning for each section of the policy's ``spec`` that has no effect as it is written."""
     ignored = partial(warning, ObjectCode.SETTING_IGNORED)
-    spec = mapping_at(policy, "spec")
+    spec = dict_at(policy, "spec")
     if spec.get("jobs", {}) is None:
         yield ignored(
             "spec.jobs has no value (null). The API server drops the field, so no node is closed "
@@ -22,14 +23,14 @@ def ignored_settings(policy: Json) -> Iterator[Finding]:
             "for Jobs, write `jobs: {enabled: false}`.",
             "spec.jobs",
         )
-    if mapping_at(spec, "surge").get("successorNodePools", {}) is None:
+    if dict_at(spec, "surge").get("successorNodePools", {}) is None:
         yield ignored(
             "spec.surge.successorNodePools has no value (null). The API server drops the field, so "
             "each node's own NodePool is asked first. To let Karpenter choose among all NodePools, write "
             "`successorNodePools: {}`.",
             "spec.surge.successorNodePools",
         )
-    drift = mapping_at(spec, "drift")
+    drift = dict_at(spec, "drift")
     is_off = (
         drift.items()
         <= {"soak": "0s", "deadline": NO_DEADLINE, "repairOutsideWindows": False}.items()
@@ -40,7 +41,7 @@ def ignored_settings(policy: Json) -> Iterator[Finding]:
             "policy. Remove rotateDrifted: false, or remove spec.drift.",
             "spec.drift",
         )
-    safety = mapping_at(spec, "safety")
+    safety = dict_at(spec, "safety")
     if safety.get("detachPods") is True and spec.get("strategy") in ("Surge", "Recreate"):
         yield ignored(
             "spec.safety.detachPods unblocks no node, because only the default strategy, MoveFirst, detaches"
@@ -53,7 +54,7 @@ def ignored_settings(policy: Json) -> Iterator[Finding]:
             " enforced. Remove the field.",
             "spec.safety.workloadChecks",
         )
-    pre_pull = mapping_at(spec, "prePull")
+    pre_pull = dict_at(spec, "prePull")
     fields = [key for key in ("timeout", "failurePolicy", "imagePullSecrets") if key in pre_pull]
     if fields and pre_pull.get("enabled") is None:
         yield ignored(

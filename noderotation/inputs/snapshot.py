@@ -15,6 +15,7 @@ from hooks import names
 from hooks.protocol import heartbeat
 from hooks.protocol.controllers import parse_autoscaler, parse_controller
 from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
+from hooks.protocol.ownership import dict_at
 from hooks.protocol.storage import parse_volume, parse_volume_name
 from hooks.rotation.model.durations import NEVER, add_clamped, parse_timestamp
 from hooks.rotation.model.nodepool import Pool
@@ -28,7 +29,7 @@ from noderotation.forecast.model.engine.fleet_index import ControllerKey, PodInd
 from noderotation.forecast.release import Release, release_of
 from noderotation.forecast.snapshot import Snapshot
 from noderotation.inputs.check_inputs import inputs_of
-from noderotation.inputs.documents import Document, Json, mapping_at, parse_document, time_at
+from noderotation.inputs.documents import Document, Json, parse_document, time_at
 from noderotation.inputs.drain_objects import DrainObjects
 from noderotation.inputs.heartbeat import heartbeat_of
 from noderotation.inputs.merging import AUTOSCALER
@@ -117,7 +118,7 @@ class SnapshotBuilder:
     def add(self, document: Document) -> None:
         """Parse one object and keep the result."""
         value = document.value
-        meta, kind = mapping_at(value, "metadata"), str(value.get("kind"))
+        meta, kind = dict_at(value, "metadata"), str(value.get("kind"))
         name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
         self._timestamps[document.source].update(_past_timestamps(value))
         key = str(meta.get("namespace") or ""), name
@@ -129,7 +130,7 @@ class SnapshotBuilder:
             self.run_limits[key[0], kind, name] = limit
         if kind == "PodDisruptionBudget":
             # `kubectl create --dry-run` writes a status of zeros.
-            has_status = any(mapping_at(value, "status").values())
+            has_status = any(dict_at(value, "status").values())
             self._by_kind["without status"][key] = None if has_status else value
         if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
             self._by_kind[kind][key] = controller
@@ -180,7 +181,7 @@ class SnapshotBuilder:
 
 def _run_limit(value: Json) -> datetime | None:
     """Return when ``activeDeadlineSeconds`` stops a Job or a Pod that has started, or None."""
-    seconds = mapping_at(value, "spec").get("activeDeadlineSeconds")
+    seconds = dict_at(value, "spec").get("activeDeadlineSeconds")
     if not isinstance(seconds, int) or not 0 < seconds < _MAX_RUN_SECONDS:
         return None
     started = time_at(value, "status", "startTime")
@@ -259,8 +260,8 @@ def _build_fleet(inputs: Inputs, by_kind: _ByKind, objects: SnapshotBuilder) -> 
 def _with_status(budget: Budget, manifest: Json, pods: PodIndex) -> Budget:
     """Return a PodDisruptionBudget that has no status yet, with the status that its Pods give it."""
     own = pods.active(budget.namespace, budget.selector)
-    status = first_pdb_status(mapping_at(manifest, "spec"), own)
-    status["observedGeneration"] = mapping_at(manifest, "metadata").get("generation") or 1
+    status = first_pdb_status(dict_at(manifest, "spec"), own)
+    status["observedGeneration"] = dict_at(manifest, "metadata").get("generation") or 1
     return parse_pdb(manifest | {"status": status})
 
 
@@ -306,10 +307,10 @@ def _missing_input_notes(inputs: Inputs, by_kind: _ByKind) -> Iterator[str]:
 
 def _past_timestamps(value: Json) -> Iterator[str]:
     """Yield the timestamps in a Kubernetes object that record past events, such as the object's creation."""
-    meta = mapping_at(value, "metadata")
-    status = mapping_at(value, "status")
+    meta = dict_at(value, "metadata")
+    status = dict_at(value, "status")
     values = [meta.get("creationTimestamp"), status.get(heartbeat.FIELD)]
-    values += map(mapping_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS)
+    values += map(dict_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS)
     conditions = status.get("conditions")
     for condition in conditions if isinstance(conditions, list) else ():
         if isinstance(condition, dict):

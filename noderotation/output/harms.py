@@ -9,11 +9,11 @@ from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.template_advice import with_template_warning
+from hooks.rotation.reports.events import with_period
 from noderotation.forecast.check_report import Row
 from noderotation.forecast.model.comparison import pod_risks
 from noderotation.forecast.model.comparison.drain_effects import kills_job
 from noderotation.forecast.model.comparison.moves import Outage, PodMove
-from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.protected_pods import with_advice_on_protection
 from noderotation.forecast.model.plan.draining import UNBLOCK_ADVICE
 from noderotation.forecast.model.plan.obstacles import DRAIN_FORCED, SINGLE_REPLICA, drain_hint
@@ -224,7 +224,7 @@ def _pod_warnings(report: Report, pods: Collection[str] | None = None) -> Iterat
             if pods is None or any(key in pods for key in each.pods):
                 message = f"On NodeClaim {each.life.claim.name}, {each.meaning.clause}."
                 if pods is not None and each.detail:
-                    message += f" {causes.with_period(each.detail)}"
+                    message += f" {with_period(each.detail)}"
                 yield _harm(each.code, message, with_template_warning(each.advice, pool.pool))
 
 
@@ -244,7 +244,7 @@ def _warnings(report: Report) -> Iterator[Harm]:
 def _harms_of_rows(rows: Sequence[Row]) -> Iterator[Harm]:
     for row in rows:
         first, _, rest = row.finding.message.partition(". ")
-        yield Harm(row.finding.code, f"{row.subject}: {causes.with_period(first)}", rest)
+        yield Harm(row.finding.code, f"{row.subject}: {with_period(first)}", rest)
 
 
 def _harm(code: str, message: str, advice: str) -> Harm:

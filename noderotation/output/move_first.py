@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import with_period
 from noderotation.forecast.model.engine.active_rotations import ActiveRotation
-from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.plan.move_status import PoolWait, describe_expiry, describe_problem
 from noderotation.forecast.model.status.pool_status import PoolStatusReport, RotationProgress
 from noderotation.forecast.wording import counted, roughly

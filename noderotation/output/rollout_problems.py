@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from hooks.rotation.checks.may_move.hazards import HAZARD_REASONS
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import with_period
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.simulated_node import Cause
 from noderotation.forecast.model.requests.estimate import RequestEstimate
@@ -119,7 +120,7 @@ class Group(NamedTuple):
 def explain(found: Sequence[Cause], pools: Sequence[str], max_details: int = sys.maxsize) -> str:
     """Return the sentences that explain causes with the same code."""
     code = found[0].code
-    details = list(dict.fromkeys(causes.with_period(each.detail) for each in found if each.detail))
+    details = list(dict.fromkeys(with_period(each.detail) for each in found if each.detail))
     why = [] if code in _MEANING_SUFFICES else details[:max_details]
     if why and why != details:
         why.insert(0, "For example:")

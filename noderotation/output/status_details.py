@@ -7,8 +7,8 @@ from typing import Final
 
 from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import with_period
 from noderotation.forecast.model.engine import causes
-from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.engine.closing import ClosedNode
 from noderotation.forecast.model.engine.simulated_node import Cause
 from noderotation.forecast.model.status.pool_status import PoolStatusReport

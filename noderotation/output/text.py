@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from itertools import groupby, islice
 from typing import Final
 
+from hooks.rotation.reports.events import with_period
 from noderotation.console import printable
-from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.plan.demand import WindowDemand
 from noderotation.forecast.model.plan.plan import Plan, PoolPlan
 from noderotation.forecast.report import Report

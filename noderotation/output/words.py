@@ -22,6 +22,7 @@ from hooks.rotation.policy.template_advice import with_template_warning
 from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, STRANDED_ADVICE, is_retired
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.state.halt import describe_origin, name_workloads
 from noderotation.forecast.check_report import Row
 from noderotation.forecast.model.engine import causes
@@ -362,7 +363,7 @@ def pre_pull(claim: str, status: PrePullStatus, now: datetime) -> str:
     """Describe the pre-pull of the rotation of the NodeClaim ``claim``."""
     subject = f"The pre-pull for NodeClaim {claim}"
     if status.detail:
-        return f"{subject} has ended early. {causes.with_period(status.detail)}"
+        return f"{subject} has ended early. {with_period(status.detail)}"
     if not status.missing:
         return f"{subject} has pulled {counted(status.pulled, 'image')} onto Node {status.node}."
     left = roughly(max(status.timeout_at - now, timedelta(0)))
@@ -406,7 +407,7 @@ def doing(pool: PoolStatusReport, time_zone: tzinfo) -> str:
     # The page describes a halt in a finding of its own.
     has_detail = pool.detail and pool.reason is not Reason.HALTED
     has_detail = has_detail and not move_first.repeats_detail(pool)
-    return causes.as_sentence(text) + (f" {causes.with_period(pool.detail)}" if has_detail else "")
+    return causes.as_sentence(text) + (f" {with_period(pool.detail)}" if has_detail else "")
 
 
 def underway(rotation: RotationProgress) -> str:
@@ -513,7 +514,7 @@ def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
         outlook = f"From {begins}, noderotation drains the node by force."
         if node.cause.code == Reason.JOB_RUNNING:
             outlook = f"The rotation waits for that, but only until {begins}."
-    detail = causes.with_period(node.cause.detail)
+    detail = with_period(node.cause.detail)
     sentences = (
         f"NodeClaim {node.claim} is blocked.",
         detail,

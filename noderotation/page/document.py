@@ -11,9 +11,9 @@ from typing import Final
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
+from hooks.rotation.reports.events import with_period
 from noderotation.console import printable
 from noderotation.forecast import drift_outlook
-from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 from noderotation.forecast.model.plan.plan import Plan
 from noderotation.forecast.model.status.pool_status import pool_status_of

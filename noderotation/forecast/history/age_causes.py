@@ -13,6 +13,7 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import NOT_GOVERNED
+from hooks.rotation.reports.events import with_period
 from noderotation.forecast.history.archive import Archive
 from noderotation.forecast.history.node_ages import RUNNING, NodeAge, Verdict
 from noderotation.forecast.history.period import format_age
@@ -76,16 +77,14 @@ def why_not_rotated(age: NodeAge, archive: Archive) -> Iterator[AgeCause]:
     failed = [record for record in records if record.outcome is Outcome.FAILED]
     if failed:
         which = "Failed attempt" if len(failed) == 1 else f"Last of {len(failed)} failed attempts"
-        detail = (
-            failed[-1].message and f"{which}: {causes.with_period(cause_in(failed[-1].message))}"
-        )
+        detail = failed[-1].message and f"{which}: {with_period(cause_in(failed[-1].message))}"
         yield AgeCause(causes.ATTEMPTS_FAILED, "noderotation failed to rotate the node.", detail)
     if age.blocked_by is not None and not (
         failed and age.blocked_by.reason == Reason.ROTATION_FAILED
     ):
         reason = age.blocked_by.reason
         message = age.blocked_by.message
-        yield AgeCause(reason, describe_blocker(reason), message and causes.with_period(message))
+        yield AgeCause(reason, describe_blocker(reason), message and with_period(message))
 
 
 def _why_not_seen(age: NodeAge, passed: datetime, archive: Archive) -> Iterator[AgeCause]:

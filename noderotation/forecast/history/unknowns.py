@@ -19,11 +19,11 @@ from hooks.history.model import Interval, NodeInventory, Outcome
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.policy.windows import Occurrence, merge_periods
+from hooks.rotation.reports.events import with_period
 from noderotation.forecast.history.archive import Archive
 from noderotation.forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
 from noderotation.forecast.history.period import EPOCH, Period, format_age
 from noderotation.forecast.inputs import pools_lacking_claims
-from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.wording import counted, named_pools
 
 ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"

@@ -8,9 +8,9 @@ from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
+from hooks.rotation.reports.events import with_period
 from noderotation.forecast import drift_outlook
 from noderotation.forecast.model.comparison.moves import Outage
-from noderotation.forecast.model.engine import causes
 from noderotation.forecast.model.engine.simulated_node import SimulatedNode
 from noderotation.forecast.new_node_notes import NEW_NODES
 from noderotation.forecast.report import JOB_NOTE, Report
@@ -168,7 +168,7 @@ def node_warnings(report: Report, pods: set[str] | None = None) -> Iterator[str]
     for obstacle in (each for pool in report.plan.pools for each in pool.obstacles):
         is_cause = obstacle.life.cause is not None and obstacle.life.cause.code == obstacle.code
         if not (is_cause if pods is None else pods.isdisjoint(obstacle.pods)):
-            detail = causes.with_period(obstacle.detail) if obstacle.detail else ""
+            detail = with_period(obstacle.detail) if obstacle.detail else ""
             text = f"{obstacle.meaning.sentence} {detail}".rstrip()
             details.setdefault(obstacle.code, []).append(text)
     for code, (first, *rest) in details.items():

@@ -10,6 +10,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from hooks.rotation.reports.events import with_period
 from noderotation.console import printable
 from noderotation.forecast.model.engine import causes
 from noderotation.forecast.nightly import DEFAULT_WINDOW
@@ -351,7 +352,7 @@ def _describe_findings(suggestion: Suggestion) -> Iterator[str]:
             f". For example, in {rows[0].pool}" if len(pools) > 1 and len(set(gists)) > 1 else ""
         )
         kind = "Error" if severity == "fatal" else "Warning"
-        yield f"{kind} {code} for {place}{example}: {causes.with_period(gists[0])}"
+        yield f"{kind} {code} for {place}{example}: {with_period(gists[0])}"
     if alike:
         yield "For the fixes, run `noderotation check` once the policies are applied."
 

@@ -14,6 +14,7 @@ from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.policy import OnLastChance, Safety
 from hooks.rotation.model.reason_traits import Delay, Detail
 from hooks.rotation.model.reasons import MORE_TIME, TRAITS, Reason
+from hooks.rotation.reports.events import with_period
 from noderotation.forecast.model.engine.simulated_node import Cause
 
 WINDOWS_FULL: Final = "WindowsFull"
@@ -144,11 +145,6 @@ def advice(code: str) -> str:
 def advice_for(cause: Cause, pool: str) -> str:
     """Return the cause's own advice, or else the general advice for its code."""
     return cause.advice or advice(cause.code).replace("POOL", pool)
-
-
-def with_period(text: str) -> str:
-    """Return the text with exactly one period at its end."""
-    return text.removesuffix(".") + "."
 
 
 def as_sentence(clause: str) -> str:

@@ -18,9 +18,9 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.steps.move_end import NOT_FAILURES
 from noderotation.forecast.kept_nodes import describe_kept_node, kept_after_releases
-from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.engine.failing_moves import (
     expected_return,
     with_expected_stop,

@@ -14,9 +14,9 @@ from hooks.rotation.move.wording import EVIDENCE_OF_RETURNS
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.waits import Scope, returns_of_workloads
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.state.halt import name_image
 from hooks.rotation.state.workloads import other_pools, workloads_on
-from noderotation.forecast.model.engine.causes import with_period
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.wording import local
 

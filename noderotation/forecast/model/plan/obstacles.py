@@ -12,6 +12,7 @@ from hooks.rotation.model.durations import NEVER, format_human_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import drift_deadline, duration_or_none
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from noderotation.forecast.model.engine import causes
@@ -173,5 +174,5 @@ def _hazard_obstacle(
     advice = causes.advice_for(advised(cause, node.load, node.claim.pool), node.claim.pool)
     detail = cause.detail
     if node.load.missed_window:
-        detail = f"{causes.with_period(detail)} {node.load.missed_window}"
+        detail = f"{with_period(detail)} {node.load.missed_window}"
     return Obstacle(node, cause.code, meaning, detail, advice, pods)

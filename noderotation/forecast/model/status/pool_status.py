@@ -26,6 +26,7 @@ from hooks.rotation.policy.loads import sample_of
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, duration_or_none
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.reports.status import Phase
 from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.lanes import lanes_to_sync
@@ -357,12 +358,12 @@ def _describe_failed_attempts(obs: Observation) -> Iterator[str]:
     for claim in obs.claims:
         # The record of a pre-pull stays only after an attempt that the pre-pull made fail.
         if claim.pre_pull is not None and claim.state is ClaimState.FAILED:
-            detail = causes.with_period(claim.pre_pull.detail)
+            detail = with_period(claim.pre_pull.detail)
             yield f"The last attempt to rotate NodeClaim {claim.name} failed in the pre-pull. {detail}"
         elif claim.was_aborted:
             yield f"A user aborted the last attempt to rotate NodeClaim {claim.name}."
         elif claim.failure_cause and claim.state is ClaimState.FAILED:
-            detail = causes.with_period(claim.failure_cause)
+            detail = with_period(claim.failure_cause)
             yield f"The last attempt to rotate NodeClaim {claim.name} failed. {detail}"
 
 
@@ -374,7 +375,7 @@ def _waits(queue: _QueueStatus, decision: Decision) -> Iterator[tuple[str, str]]
         text = f"NodeClaim {claim.name}: {blocker.detail}"
         # The status shows the decision's detail already.
         if blocker.detail and text != decision.detail:
-            yield claim.name, causes.with_period(blocker.detail)
+            yield claim.name, with_period(blocker.detail)
 
 
 def _describe_skip(claim: Claim, cause: Cause, pool: Pool) -> str:

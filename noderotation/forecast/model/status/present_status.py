@@ -10,6 +10,7 @@ from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.present import Action, Condition, NextStep, Present
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.reports.failed_workloads import EXPIRY_NOTICE
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.stops import Obstacle
@@ -165,5 +166,5 @@ def _late_node(life: SimulatedNode, what: str, cause: Cause, count: int) -> Obst
             " unready Pods, add a replica, or relax the budget."
         )
         if first_pod := cause.detail.partition("; ")[0]:
-            advice += f" {causes.with_period(first_pod)}"
+            advice += f" {with_period(first_pod)}"
     return Obstacle(description, NextStep(Action.UNBLOCK, advice))
