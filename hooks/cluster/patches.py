@@ -44,7 +44,12 @@ def build_patch(
         # Kubernetes omits the field from a Node that is not cordoned.
         update_map(wanted, ["spec"], {"unschedulable": True if unschedulable else None})
     if closed is not None:
-        _set_closed_taint(wanted, closed=closed)
+        present = (wanted.get("spec") or {}).get("taints") or []
+        taints = [taint for taint in present if taint["key"] != names.CLOSED]
+        if closed:
+            taints.append({"key": names.CLOSED, "effect": "NoSchedule"})
+        if taints != present:
+            update_map(wanted, ["spec"], {"taints": taints or None})
     if restarted_at is not None:
         path = ["spec", "template", "metadata", "annotations"]
         update_map(wanted, path, {names.POD_TEMPLATE_RESTARTED_AT: restarted_at})
@@ -112,12 +117,3 @@ def update_map(obj: Json, path: Sequence[str], changes: Mapping[str, object]) ->
                 child[key] = value
     if child:
         obj[name] = child
-
-
-def _set_closed_taint(node: Json, *, closed: bool) -> None:
-    present = (node.get("spec") or {}).get("taints") or []
-    taints = [taint for taint in present if taint["key"] != names.CLOSED]
-    if closed:
-        taints.append({"key": names.CLOSED, "effect": "NoSchedule"})
-    if taints != present:
-        update_map(node, ["spec"], {"taints": taints or None})

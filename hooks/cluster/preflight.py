@@ -54,19 +54,15 @@ def is_ready(connection: Connection) -> bool:
 
 def _missing_kind(connection: Connection) -> str | None:
     for group_path, required, remedy in _REQUIRED_RESOURCES:
-        served = _served_resources(connection, group_path)
+        try:
+            discovery = connection.get(group_path)
+        except NotFound, NotServed:
+            discovery = {}
+        served = {entry["name"] for entry in discovery.get("resources") or ()}
         for resource in required:
             if resource.plural not in served:
                 return f"the cluster does not serve {resource.plural} of {resource.api_version}: {remedy}"
     return None
-
-
-def _served_resources(connection: Connection, group_path: str) -> frozenset[str]:
-    try:
-        discovery = connection.get(group_path)
-    except NotFound, NotServed:
-        return frozenset()
-    return frozenset(entry["name"] for entry in discovery.get("resources") or ())
 
 
 def _missing_permission(connection: Connection) -> str | None:

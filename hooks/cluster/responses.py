@@ -40,7 +40,8 @@ def json_object(body: bytes) -> Json:
 def error_of(path: str, status: int, body: bytes) -> ClusterError:
     """Return the exception that represents a failed (non-2xx) response to a request for ``path``."""
     parsed = _parse_object(body) or {}
-    message = _one_line(str(parsed.get("message") or body.decode(errors="replace")))
+    words = str(parsed.get("message") or body.decode(errors="replace")).split()
+    message = " ".join(words)[:MAX_MESSAGE_LENGTH]
     details = parsed.get("details")
     details = details if isinstance(details, dict) else {}
     if status == HTTPStatus.NOT_FOUND:
@@ -62,7 +63,10 @@ def error_of(path: str, status: int, body: bytes) -> ClusterError:
         return (
             TooManyRequests(text) if status == HTTPStatus.TOO_MANY_REQUESTS else Unavailable(text)
         )
-    return Refused(status, message, _invalid_fields(details))
+    causes = details.get("causes")
+    causes = causes if isinstance(causes, list) else []
+    fields = tuple(str(cause.get("field", "")) for cause in causes if isinstance(cause, dict))
+    return Refused(status, message, fields)
 
 
 def _error_for_404(path: str, parsed: Json, details: Json, message: str) -> ClusterError:
@@ -80,20 +84,9 @@ def _error_for_404(path: str, parsed: Json, details: Json, message: str) -> Clus
     return NotServed(f"the API server does not serve {path}: {message}")
 
 
-def _invalid_fields(details: Json) -> tuple[str, ...]:
-    causes = details.get("causes")
-    if not isinstance(causes, list):
-        return ()
-    return tuple(str(cause.get("field", "")) for cause in causes if isinstance(cause, dict))
-
-
 def _parse_object(body: bytes) -> Json | None:
     try:
         parsed = json.loads(body)
     except ValueError, RecursionError:
         return None
     return parsed if isinstance(parsed, dict) else None
-
-
-def _one_line(text: str) -> str:
-    return " ".join(text.split())[:MAX_MESSAGE_LENGTH]

@@ -48,16 +48,12 @@ class Retries:
 
 
 def _seconds_to_wait(method: str, response: Response) -> int | None:
-    asked = _parse_retry_after(response.headers.get("Retry-After", ""))
+    asked = None
+    # A proxy may send a date instead of a number.
+    with suppress(InvalidHeader):
+        asked = ceil(Retry().parse_retry_after(response.headers.get("Retry-After", "")))
     # HTTP 429 means that the request was not processed, so a write can be repeated too.
     if response.status == HTTPStatus.TOO_MANY_REQUESTS:
         return 1 if asked is None else asked
     # A proxy can respond with HTTP 503 after the API server has applied a write.
     return asked if response.status == HTTPStatus.SERVICE_UNAVAILABLE and method == "GET" else None
-
-
-def _parse_retry_after(header: str) -> int | None:
-    """Return the seconds in a Retry-After header. A proxy may send a date instead of a number."""
-    with suppress(InvalidHeader):
-        return ceil(Retry().parse_retry_after(header))
-    return None

@@ -188,8 +188,13 @@ class Certificates:
         loading. If they changed in the meantime, the load is retried, so that a context never mixes two
         versions of the files.
         """
+        loaded: ssl.SSLContext | CertificateError
         for _ in range(MAX_LOAD_ATTEMPTS):
-            contents_before, loaded = contents, _try_load(self._files)
+            contents_before = contents
+            try:
+                loaded = self._files.load()
+            except CertificateError as error:
+                loaded = error
             contents = self._files.contents()
             if contents == contents_before:
                 break
@@ -213,13 +218,6 @@ class Certificates:
                 error,
             )
         self._warned = True
-
-
-def _try_load(files: CertificateFiles) -> ssl.SSLContext | CertificateError:
-    try:
-        return files.load()
-    except CertificateError as error:
-        return error
 
 
 def _read_file(variable: str, path: Path) -> bytes:

@@ -94,16 +94,15 @@ class IncomingRequest:
         # If the token is rejected or the body is too large, the server neither waits for the body nor
         # buffers it. The client gets an error response without having to send the body.
         authorization = _AUTHORIZATION.search(head)
-        if self._admits(bearer_token(authorization[1].strip()) if authorization else None):
-            self._read_body_headers(head.lower())
-        return True
-
-    def _read_body_headers(self, head: bytes) -> None:
+        if not self._admits(bearer_token(authorization[1].strip()) if authorization else None):
+            return True
+        head = head.lower()
         self.expects_continue = _EXPECT_CONTINUE.search(head) is not None
         self._chunked = _CHUNKED.search(head) is not None
         length = _CONTENT_LENGTH.search(head)
         if length is not None and int(length[1]) <= self._body_limit:
             self._position += int(length[1])
+        return True
 
     def _scan_chunks(self) -> Progress:
         """Return whether a chunked request body is complete, still incomplete, or over a size limit.
@@ -119,18 +118,16 @@ class IncomingRequest:
             if self._body_size + length > self._body_limit:
                 return Progress.TOO_LARGE
             if length == 0:
-                return self._scan_trailers(end)
+                # Trailers may follow the last chunk. Like the headers, they end with an empty line.
+                if self.data.find(_END_OF_HEAD, end) >= 0:
+                    return Progress.READY
+                return _partial_or_overlong(len(self.data) - end, MAX_HEADER_BYTES)
             next_chunk = end + length + 2 * len(_END_OF_LINE)
             if next_chunk > len(self.data):
                 return Progress.PARTIAL
             self._body_size += length
             self._position = next_chunk
         return _partial_or_overlong(len(self.data) - self._position, MAX_CHUNK_SIZE_LINE)
-
-    def _scan_trailers(self, last_size_line_end: int) -> Progress:
-        if self.data.find(_END_OF_HEAD, last_size_line_end) >= 0:
-            return Progress.READY
-        return _partial_or_overlong(len(self.data) - last_size_line_end, MAX_HEADER_BYTES)
 
 
 def _partial_or_overlong(length: int, limit: int) -> Progress:

@@ -59,7 +59,10 @@ def decide_lane(
         decision = _decide_with_few_reads(obs, replace(reader, shared=shared), shared)
     decision = with_hold(obs, decision, run_queries)
     if changes_a_move(obs, decision):
-        decision = _confirmed(obs, decision, reader)
+        # A stale or forged request must change nothing.
+        is_current = is_request_current(obs, reader.pool(obs.pool.name), reader.policies())
+        if not is_current:
+            decision = replace(stop(obs, Reason.STATE_CHANGED), figures=decision.figures)
     shared.forget_before(decision.writes)
     return replace(decision, reports=decision.reports + lists.take_log_lines())
 
@@ -98,13 +101,6 @@ def _changes_nothing(obs: Observation, decision: Decision) -> bool:
     if (decision.placeholder, decision.pre_pull_pod) != (kept.placeholder, kept.pre_pull_pod):
         return False
     return all(event.name in obs.emitted_events for event in decision.events)
-
-
-def _confirmed(obs: Observation, decision: Decision, reader: ApiReader) -> Decision:
-    """Return the decision, or one that changes nothing if the request is stale or forged."""
-    if is_request_current(obs, reader.pool(obs.pool.name), reader.policies()):
-        return decision
-    return replace(stop(obs, Reason.STATE_CHANGED), figures=decision.figures)
 
 
 def stop_remaining_lanes(
