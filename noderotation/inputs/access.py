@@ -38,7 +38,16 @@ class Access:
         """
         command = click.get_current_context(silent=True)
         remembered = {} if command is None else command.meta
-        client = self._client(self.context or remembered.get(_FIRST_CONTEXT))
+        context = self.context or remembered.get(_FIRST_CONTEXT)
+        identity = Identity(self.as_user, self.as_groups)
+        try:
+            # A credential plugin may show a prompt.
+            with without_progress():
+                client = AdminClient(self.kubeconfig, context, print_note, identity)
+        except NotConfigured as error:
+            if self.kubeconfig is not None or self.context is not None or self.as_groups:
+                raise InputError(str(error)) from error
+            raise click.ClickException(str(error)) from error
         if _FIRST_CONTEXT not in remembered:
             remembered[_FIRST_CONTEXT] = client.context
             print_status_line(f"Using {describe_target(client)}")
@@ -56,17 +65,6 @@ class Access:
         flags = [("kubeconfig", self.kubeconfig), ("context", client.context), ("as", self.as_user)]
         flags += (("as-group", group) for group in self.as_groups)
         return ["kubectl", *(f"--{name}={value}" for name, value in flags if value)]
-
-    def _client(self, context: str | None) -> AdminClient:
-        identity = Identity(self.as_user, self.as_groups)
-        try:
-            # A credential plugin may show a prompt.
-            with without_progress():
-                return AdminClient(self.kubeconfig, context, print_note, identity)
-        except NotConfigured as error:
-            if self.kubeconfig is not None or self.context is not None or self.as_groups:
-                raise InputError(str(error)) from error
-            raise click.ClickException(str(error)) from error
 
 
 def describe_target(client: AdminClient) -> str:

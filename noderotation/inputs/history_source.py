@@ -55,7 +55,14 @@ def read_archive(
     """
     source.start()  # An invalid --at is reported before anything is read.
     if source.files:
-        archive = _from_files(source, notes)
+        files = ", ".join(map(source_of, source.files))
+        archive = _parse_archive(source.documents(notes.append), files)
+        if archive.missing_kinds >= {*_HISTORY_KINDS, "NodeClaim"}:
+            raise CannotTell(
+                f"Cannot tell: no {names.RECORD_KIND}, {names.INVENTORY_KIND} or NodeClaim was found in"
+                f" {files}. Pass the output of `{DUMP_COMMAND}`."
+            )
+        notes += source.subfolder_notes()
     else:
         # A Node can outlive its NodeClaim. It is created later, so the Nodes are read first.
         kinds = {"Node": resources.NODES, **_KINDS} if with_nodes else _KINDS
@@ -84,18 +91,6 @@ def saved_by(source: Source) -> datetime:
         for path, _ in files_of(source.files, recursive=source.recursive)
     )
     return datetime.fromtimestamp(int(min(max(times), now.timestamp())), UTC)
-
-
-def _from_files(source: Source, notes: list[str]) -> Archive:
-    origin = ", ".join(map(source_of, source.files))
-    archive = _parse_archive(source.documents(notes.append), origin)
-    if archive.missing_kinds >= {*_HISTORY_KINDS, "NodeClaim"}:
-        raise CannotTell(
-            f"Cannot tell: no {names.RECORD_KIND}, {names.INVENTORY_KIND} or NodeClaim was found in"
-            f" {origin}. Pass the output of `{DUMP_COMMAND}`."
-        )
-    notes += source.subfolder_notes()
-    return archive
 
 
 def _list_all(

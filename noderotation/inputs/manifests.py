@@ -37,13 +37,18 @@ def split_off_manifests(documents: Sequence[Document]) -> tuple[list[Document], 
     stored = []
     manifests = []
     added: set[Key] = set()
+    noted_kinds = {names.NODEPOOL_KIND, *NAMESPACED_KINDS}
     follows_dump = False
     for document in documents:
         key = key_of(document.value)
         first = first_copies.setdefault(key, document)
-        if first is document and follows_dump and not uid_of(document) and _is_noted(key[1]):
+        kind = key[1]
+        is_new = first is document and follows_dump and not uid_of(document)
+        # A new object of these kinds is validated, or gets a note if it has no effect.
+        is_noted = kind in noted_kinds or kind.endswith("NodeClass")
+        if is_new and is_noted:
             added.add(key)
-        follows_dump |= key[1] == names.NODEPOOL_KIND and bool(uid_of(document))
+        follows_dump |= kind == names.NODEPOOL_KIND and bool(uid_of(document))
         if key in added or (first is not document and _changes(first, document, dump_files)):
             manifests.append(document)
         else:
@@ -101,11 +106,6 @@ def _beside_handwritten_cluster(
         if not listed or places.isdisjoint(PurePath(name).parents)
     }
     return [e for e in written if (e.source, e.listed) in outside and not configures_drain(e.value)]
-
-
-def _is_noted(kind: str) -> bool:
-    """Return whether a new object of this kind is validated, or gets a note if it has no effect."""
-    return kind in {names.NODEPOOL_KIND, *NAMESPACED_KINDS} or kind.endswith("NodeClass")
 
 
 def _changes(first: Document, later: Document, dump_files: set[str]) -> bool:

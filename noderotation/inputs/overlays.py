@@ -94,7 +94,12 @@ class Overlays:
             self._node_classes.add(key[3])
         elif key[1] == names.POLICY_KIND:
             self.is_what_if = True
-            self._note_omitted_policy(key, stored.value)
+            manager = text_at(stored.value, "metadata", "labels", "app.kubernetes.io/managed-by")
+            if manager == "Helm" and self.chart_values and key not in self._manifests:
+                self._doubts[key] = (
+                    f"The Helm values lack {_title(key)}, which Helm may therefore delete. The forecast does"
+                    " not model a deletion. Pass all values files, or take the policy out of the dump."
+                )
         return result
 
     def _changed(self, key: Key, stored: Document) -> Document:
@@ -146,14 +151,6 @@ class Overlays:
             )
         if reactions.drifts(claim, old, new):
             self._drifted[pool].add(name)
-
-    def _note_omitted_policy(self, key: Key, policy: Json) -> None:
-        is_helms = text_at(policy, "metadata", "labels", "app.kubernetes.io/managed-by") == "Helm"
-        if is_helms and self.chart_values and key not in self._manifests:
-            self._doubts[key] = (
-                f"The Helm values lack {_title(key)}, which Helm may therefore delete. The forecast does"
-                " not model a deletion. Pass all values files, or take the policy out of the dump."
-            )
 
     def _added(self) -> dict[Key, Document]:
         """Return the objects that only the manifests define. A later whole manifest replaces an earlier."""
