@@ -66,7 +66,12 @@ def draft_policies(
     groups = group_by_policy(needs)
     kept = {group.policy.name: group for group in groups if group.policy == group.origin}
     for group in groups:
-        if _can_update(group, needs, now):
+        # An existing policy takes the group's settings, unless they change whether it recreates nodes.
+        if group.origin is None or group.origin.recreate != group.policy.recreate:
+            continue
+        # A NodePool that moves to a new policy stays with this one until the user has labelled it.
+        governed = (each.pool for each in needs if each.current == group.origin)
+        if all(is_usable(group.policy, pool, now) for pool in governed):
             kept.setdefault(group.policy.name, group)
     others = [group for group in groups if kept.get(group.policy.name) is not group]
     added = list(_new_policies(others, needs, {policy.name for policy in existing}, now))
@@ -94,15 +99,6 @@ def changed_pools(needs: Sequence[Needs], drafts: Sequence[Draft]) -> list[Pool]
         replace(each.changed, labels={**each.pool.labels, **labels.get(each.pool.name, {})})
         for each in needs
     ]
-
-
-def _can_update(group: Draft, needs: Sequence[Needs], now: datetime) -> bool:
-    """Return whether the group's settings can be written into the existing policy."""
-    origin = group.origin
-    if origin is None or origin.recreate != group.policy.recreate:
-        return False
-    # A NodePool that moves to a new policy stays with this one until the user has labelled it.
-    return all(is_usable(group.policy, each.pool, now) for each in needs if each.current == origin)
 
 
 def _new_policies(

@@ -29,11 +29,12 @@ def selector_for(
     chosen: list[Requirement] = []
     remaining = list(unwanted)
     while remaining:
-        ranked = [
-            ((each.operator == "In") != narrow, len(left), len(each.values), index, left)
-            for index, each in enumerate(options)
-            if len(left := _matching(each, remaining)) < len(remaining)
-        ]
+        ranked = []
+        for index, each in enumerate(options):
+            left = [pool for pool in remaining if matches(Selector((), (each,)), pool.labels)]
+            if len(left) < len(remaining):
+                is_second_choice = (each.operator == "In") != narrow
+                ranked.append((is_second_choice, len(left), len(each.values), index, left))
         if not ranked:
             return None
         *_, index, remaining = min(ranked)
@@ -73,7 +74,3 @@ def _requirements(
             yield Requirement(key, "DoesNotExist", ())
         elif 0 < len(foreign) <= _MAX_VALUES:
             yield Requirement(key, "NotIn", tuple(sorted(foreign)))
-
-
-def _matching(requirement: Requirement, pools: Iterable[Pool]) -> list[Pool]:
-    return [pool for pool in pools if matches(Selector((), (requirement,)), pool.labels)]

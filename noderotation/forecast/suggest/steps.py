@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from hooks.rotation.model.quantity import format_quantity
 from noderotation.forecast.model.engine.fleet import Fleet
@@ -57,18 +57,13 @@ def pool_changes(needs: Sequence[Needs], cluster: Snapshot) -> list[PoolChange]:
         for each in needs:
             if not each.is_skipped and (change := kind(each, cluster.fleet)):
                 name = each.pool.name
-                change = _with_manager(change, manifests[name])
+                manager = manager_of_fields(manifests[name], change.patch)
+                # A handwritten file does not show how it is applied.
+                if manager != KUBECTL or manifests[name]["metadata"].get("uid"):
+                    change = replace(change, manager=manager)
                 alike[change.purpose, change.command, change.manager].append((change, name))
         changes += (replace(same[0][0], pools=tuple(n for _, n in same)) for same in alike.values())
     return changes
-
-
-def _with_manager(change: PoolChange, manifest: Mapping[str, Any]) -> PoolChange:
-    manager = manager_of_fields(manifest, change.patch)
-    # A handwritten file does not show how it is applied.
-    if manager == KUBECTL and not manifest["metadata"].get("uid"):
-        return change
-    return replace(change, manager=manager)
 
 
 def _raise_limits(needs: Needs, changed: Fleet) -> PoolChange | None:

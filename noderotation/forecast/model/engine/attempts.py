@@ -113,18 +113,6 @@ def _predict_move(
     return PlannedMove(start, end, now, timing.pods, is_complete=timing is whole)
 
 
-def _end_of_stopped_move(terms: MoveTerms, now: datetime) -> datetime:
-    """Return when a move that evicts no further Pod ends, because its moved Pods are healthy and soaked."""
-    workloads = terms.pods.workloads
-    awaited = [rest for each in workloads for rest in each.awaited]
-    if awaited:
-        return add_clamped(add_clamped(now, max(awaited)), terms.soak)
-    # Pods that have landed on other nodes show nothing about the successor.
-    if not any(each.has_arrived for each in workloads):
-        return now
-    return max(add_clamped(terms.pods.soaks_from, terms.soak), now)
-
-
 class AttemptPredictor:
     """Predicts whether each rotation attempt in one NodePool succeeds, and when the attempt ends."""
 
@@ -206,8 +194,19 @@ class AttemptPredictor:
         move = rotation.move
         if terms is None or move is None or rotation.is_stopping:
             return now
-        # The return of a move that is still failing lies in the future.
-        end = move.returned or _end_of_stopped_move(terms, now)
+        workloads = terms.pods.workloads
+        awaited = [rest for each in workloads for rest in each.awaited]
+        if move.returned:
+            # The return of a move that is still failing lies in the future.
+            end = move.returned
+        elif awaited:
+            # The move evicts no further Pod, and ends when its moved Pods are healthy and soaked.
+            end = add_clamped(add_clamped(now, max(awaited)), terms.soak)
+        elif any(each.has_arrived for each in workloads):
+            end = add_clamped(terms.pods.soaks_from, terms.soak)
+        else:
+            # Pods that have landed on other nodes show nothing about the successor.
+            end = now
         return max(min(end, node.deadline or end), now)
 
     def _continue_surge(
@@ -319,15 +318,15 @@ class AttemptPredictor:
         end = None
         if drain_time is not None:
             end = max(add_clamped(deleted, drain_time), self._forecast_start)
-        waits = None if drain_time == usual else self._waits_from(node, deleted, usual)
-        waits = None if waits and end and end <= waits else waits
+        waits = None
+        if drain_time != usual:
+            # A blocked drain only waits once its evictable Pods have moved.
+            waits = max(may_wait_from(self._policy, deleted), self._forecast_start)
+            if node.load.blocked != node.load.workloads:
+                time_to_move = min(usual, self._policy.safety.recovery_timeout)
+                waits = max(waits, add_clamped(deleted, time_to_move))
+            if end is not None and end <= waits:
+                waits = None
         return Attempt(
             mode, start, deleted, end, last_chance=bool(hazards), waits_from=waits, move=move
         )
-
-    def _waits_from(self, node: SimulatedNode, deleted: datetime, usual: timedelta) -> datetime:
-        """Return when the evictable Pods of a blocked drain have moved, so that the drain only waits."""
-        earliest = max(may_wait_from(self._policy, deleted), self._forecast_start)
-        if node.load.blocked == node.load.workloads:
-            return earliest
-        return max(earliest, add_clamped(deleted, min(usual, self._policy.safety.recovery_timeout)))

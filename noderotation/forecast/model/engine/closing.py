@@ -76,7 +76,17 @@ class ClosingPredictor:
 
     def waits_until(self, node: SimulatedNode, now: datetime) -> datetime | None:
         """Return when the node's Jobs can have finished, or None if nothing is left to wait for."""
-        finished = now if node.load.job_wait is None else self._finished_at(node)
+        if node.load.job_wait is None:
+            return None
+        closed = self._closed.get(node.claim.name)
+        if closed is not None and self._now - closed < self._lead:
+            finished = add_clamped(closed, self._lead)
+        else:
+            # A node that cannot be closed, or whose Jobs are overdue, is assumed to need closeBefore
+            # from now.
+            needs_place = closed is None and self._is_closable(node)
+            begin = max(self._places[0] if needs_place else self._now, node.claim.created)
+            finished = begin if begin == NEVER else add_clamped(begin, self._lead)
         return finished if finished > now else None
 
     def record(self, node: SimulatedNode, attempt: Attempt) -> Attempt:
@@ -93,15 +103,6 @@ class ClosingPredictor:
 
     def _is_closable(self, node: SimulatedNode) -> bool:
         return self._can_close and not node.load.exceeded_limits
-
-    def _finished_at(self, node: SimulatedNode) -> datetime:
-        closed = self._closed.get(node.claim.name)
-        if closed is not None and self._now - closed < self._lead:
-            return add_clamped(closed, self._lead)
-        # A node that cannot be closed, or whose Jobs are overdue, is assumed to need closeBefore from now.
-        needs_place = closed is None and self._is_closable(node)
-        begin = max(self._places[0] if needs_place else self._now, node.claim.created)
-        return begin if begin == NEVER else add_clamped(begin, self._lead)
 
 
 @dataclass(frozen=True, slots=True)

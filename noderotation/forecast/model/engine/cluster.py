@@ -79,17 +79,14 @@ class SimulatedPool:
             self._pool = replace(
                 pool, lanes=lanes, awaited=self.awaited, last_failure_at=self.last_failure_at
             )
-        if self._obs.pool.returns.moves and (returns := self._returns()) != self._pool.returns:
-            self._pool = replace(self._pool, returns=returns)
+        if self._obs.pool.returns.moves:
+            # A move that went back no longer counts once its old node has been deleted.
+            claims = self.claims
+            recorded = returns_at(self._obs.pool, self._clock.now).moves
+            kept = (e for e in recorded if e.claim in claims and not claims[e.claim].deleting)
+            if (returns := Returns(tuple(kept))) != self._pool.returns:
+                self._pool = replace(self._pool, returns=returns)
         return self._pool
-
-    def _returns(self) -> Returns:
-        """Return the moves that went back, without those whose old nodes have been deleted since."""
-        claims = self.claims
-        recorded = returns_at(self._obs.pool, self._clock.now).moves
-        return Returns(
-            tuple(e for e in recorded if e.claim in claims and not claims[e.claim].deleting)
-        )
 
     @property
     def claims(self) -> Mapping[str, Claim]:
@@ -107,7 +104,11 @@ class SimulatedPool:
             state = ClaimState.MOVING if self._evicts(node) else ClaimState.PENDING
             state = ClaimState.DRAINING if deleted else state
             known = claims[node.claim.name]
-            successor = self._successor_of(node)
+            # The snapshot's annotation belongs to the first attempt.
+            successor = node.claim.surge_claim if len(node.attempts) == 1 else None
+            if not successor:
+                # The rotation finds its new node when that node is Ready.
+                successor = node.successor_name if (attempt.ready_at or NEVER) <= now else None
             if (known.state, known.surge_claim) != (state, successor):
                 claims[node.claim.name] = replace(
                     node.claim,
@@ -117,13 +118,6 @@ class SimulatedPool:
                     deleting_since=attempt.deleted if deleted else None,
                 )
         return claims
-
-    def _successor_of(self, node: SimulatedNode) -> str | None:
-        """Return the name of the new node's NodeClaim from the time at which the rotation has found it."""
-        # The snapshot's annotation belongs to the first attempt.
-        found = node.claim.surge_claim if len(node.attempts) == 1 else None
-        is_ready = (node.attempts[-1].ready_at or NEVER) <= self._clock.now
-        return found or (node.successor_name if is_ready else None)
 
     def _evicts(self, node: SimulatedNode) -> bool:
         return (node.attempts[-1].evicts_from or NEVER) <= self._clock.now

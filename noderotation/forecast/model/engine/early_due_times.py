@@ -76,16 +76,11 @@ class AheadPredictor:
         self._until = (self.plan.until if records else None) or self._until
         if records or node.rotation is None or self._turns.get(node.claim.name) != now:
             self._surprises += 1
-        if self._surprises > self._tolerated_surprises():
+        # The cost of a plan grows with the nodes. If each deviation caused a new plan, the cost of a
+        # forecast would grow with their square.
+        tolerated = len(self._nodes) // _LARGE_POOL * (_QUICK_SURPRISES if self._quick else 1)
+        if self._surprises > tolerated:
             self._reusable_until = None
-
-    def _tolerated_surprises(self) -> int:
-        """Return how many attempts may deviate from the plan before it is computed again.
-
-        The cost of a plan grows with the nodes. If each deviation caused one, the cost of a forecast would
-        grow with their square.
-        """
-        return len(self._nodes) // _LARGE_POOL * (_QUICK_SURPRISES if self._quick else 1)
 
     def _waiting(self, names: Iterable[str]) -> list[SimulatedNode]:
         nodes = (self._nodes[name] for name in names)

@@ -84,7 +84,11 @@ class NodeLives:
                 # The node regains its place in the queue when its whole back-off is over.
                 model.events.schedule_at(rested, partial(self.enqueue_when_due, node))
             if not drifted:
-                self._requeue_when_expiring(node)
+                if model.policy.max_age is not None:
+                    # A node that is due for maxAge moves forward once it is also due for its expiry.
+                    expiring = model.timetable().due_without_max_age(node.claim, now)
+                    if now < expiring < NEVER:
+                        model.events.schedule_at(expiring, partial(self.enqueue_when_due, node))
                 return
             # A node that is due only because Karpenter marked it as drifted waits at the back of the queue.
             # Run this method again once the node is old enough to be due anyway, to move the node forward.
@@ -93,15 +97,6 @@ class NodeLives:
                 min(max(due_time, now + TICK), now + _DUE_RECHECK_INTERVAL),
                 partial(self.enqueue_when_due, node),
             )
-
-    def _requeue_when_expiring(self, node: SimulatedNode) -> None:
-        """Move a node that is due for ``maxAge`` forward in the queue once it is also due for its expiry."""
-        model = self._model
-        if model.policy.max_age is None:
-            return
-        expiring = model.timetable().due_without_max_age(node.claim, model.now)
-        if model.now < expiring < NEVER:
-            model.events.schedule_at(expiring, partial(self.enqueue_when_due, node))
 
     def _expire(self, node: SimulatedNode) -> None:
         """Simulate Karpenter expiring and replacing a node that has reached its ``expireAfter`` age."""
@@ -149,8 +144,19 @@ class NodeLives:
 
     def _explain_overdue(self, node: SimulatedNode) -> None:
         """Record what keeps a node that has reached ``maxAge`` from being rotated."""
-        if node.turn is None and not node.claim.deleting:
-            node.overdue_cause = self._obstacle_of(node) or self._why_queued(node)
+        if node.turn is not None or node.claim.deleting:
+            return
+        if obstacle := self._obstacle_of(node):
+            node.overdue_cause = obstacle
+            return
+        cause = self._why_late(node)
+        # These two causes mean that nothing has delayed the node in an open window yet.
+        if cause.code in {causes.NO_WINDOW, causes.DUE_TOO_LATE}:
+            blocker = pool_blocker(self._model.situation())
+            cause = (
+                Cause(causes.WINDOWS_FULL) if blocker is None else causes.cause_of_blocker(blocker)
+            )
+        node.overdue_cause = cause
 
     def _obstacle_of(self, node: SimulatedNode) -> Cause | None:
         """Return why the node is not rotated even if a maintenance window has time for it, or None."""
@@ -169,15 +175,6 @@ class NodeLives:
             return Cause(causes.ATTEMPTS_FAILED)
         return None
 
-    def _why_queued(self, node: SimulatedNode) -> Cause:
-        model = self._model
-        cause = self._why_late(node)
-        # These two causes mean that nothing has delayed the node in an open window yet.
-        if cause.code not in {causes.NO_WINDOW, causes.DUE_TOO_LATE}:
-            return cause
-        blocker = pool_blocker(model.situation())
-        return Cause(causes.WINDOWS_FULL) if blocker is None else causes.cause_of_blocker(blocker)
-
     def _why_late(self, node: SimulatedNode) -> Cause:
         """Return the reason why the node was not rotated before Karpenter expired it."""
         model = self._model
@@ -186,19 +183,16 @@ class NodeLives:
         if node.deadline is not None and node.deadline < obs.now:
             return Cause(causes.OVERDUE)
         blocker = pool_blocker(model.situation())
-        lasting = causes.cause_of_blocker(blocker) if blocker and blocker.until is None else None
-        skip_cause = node.skip_cause or node.load.missing_failover or node.fallback_skip_cause
-        return (
-            skip_cause or lasting or self._endless_wait(node) or model.delays.why_waited(node, now)
-        )
-
-    def _endless_wait(self, node: SimulatedNode) -> Cause | None:
-        """Return a cause if a drain that never ends reserves one of the node's workloads."""
-        for pool in self._model.all_pools:
+        if skip_cause := node.skip_cause or node.load.missing_failover or node.fallback_skip_cause:
+            return skip_cause
+        if blocker and blocker.until is None:
+            return causes.cause_of_blocker(blocker)
+        # A drain that never ends reserves its workloads for good.
+        for pool in model.all_pools:
             for other in pool.state.in_progress:
                 if other.attempts[-1].end is None and other.load.blocked & node.load.workloads:
                     return cause_of_busy_lanes(other)
-        return None
+        return model.delays.why_waited(node, now)
 
     def add_successor(self, node: SimulatedNode) -> None:
         """Add the new node that Karpenter provisions to replace this node, unless one was already added."""

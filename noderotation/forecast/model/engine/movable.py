@@ -100,7 +100,12 @@ def _workload(
     keys = {member.key for member in members if member.node_name == claim.node_name}
     own = tuple(pod for pod in pods if pod.key in keys)
     covering = {pod.key: [pdb for pdb in budgets if pdb_selects_pod(pdb, pod)] for pod in own}
-    return MovableWorkload(record, own, _time_to_replace(members), covering)
+    time_to_replace = usual_start_time(members)
+    # Only a ReplicaSet creates the new Pod before the old one has stopped.
+    if members and members[0].controller_kind != "ReplicaSet":
+        time_to_replace += min(members[0].grace, _POD_STOP)
+    # The move sees the replacement in its next sync.
+    return MovableWorkload(record, own, time_to_replace + SHORT_RESYNC_DELAY, covering)
 
 
 def usual_start_time(members: Sequence[Pod]) -> timedelta:
@@ -108,12 +113,3 @@ def usual_start_time(members: Sequence[Pod]) -> timedelta:
     known = [time for time in map(startup_time, members[:_MAX_SAMPLE]) if time is not None]
     # A Pod that was unready for a moment looks like one that has started slowly, so the median counts.
     return median_low(known) if known else POD_START
-
-
-def _time_to_replace(members: Sequence[Pod]) -> timedelta:
-    """Return the time from the eviction of one of a workload's Pods until the move sees its replacement."""
-    time = usual_start_time(members)
-    # Only a ReplicaSet creates the new Pod before the old one has stopped.
-    if members and members[0].controller_kind != "ReplicaSet":
-        time += min(members[0].grace, _POD_STOP)
-    return time + SHORT_RESYNC_DELAY

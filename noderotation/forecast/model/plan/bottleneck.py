@@ -19,7 +19,12 @@ def describe_strict_pdb(
     lanes = policy.for_nodes(len(loads)).parallelism
     if lanes == 1 or not policy.unavailable_percent:
         return ""
-    turns = _turns_by_workload(loads)
+    # This counts how many rotations in a row each workload needs for its nodes.
+    turns: defaultdict[str, float] = defaultdict(float)
+    for workloads in loads:
+        shares = shares_in(workloads)
+        for key in hashes_in(workloads):
+            turns[key] += 1 / shares[key].nodes_at_once if key in shares else 1
     budgets = {budget_key(budget): budget for budget in fleet.disruption_budgets}
     # A PDB that allows nothing is reported as a blocker.
     candidates = sorted(key for key in turns if key in budgets and not budgets[key].never_allows)
@@ -36,13 +41,3 @@ def describe_strict_pdb(
         f" so NodePool {pool} cannot rotate {lanes} nodes at once. For a faster rollout, set that PDB's"
         f' maxUnavailable to "{policy.unavailable_percent}%".'
     )
-
-
-def _turns_by_workload(loads: Iterable[frozenset[str]]) -> dict[str, float]:
-    """Return how many rotations in a row each workload needs for its nodes."""
-    turns: defaultdict[str, float] = defaultdict(float)
-    for workloads in loads:
-        shares = shares_in(workloads)
-        for key in hashes_in(workloads):
-            turns[key] += 1 / shares[key].nodes_at_once if key in shares else 1
-    return turns

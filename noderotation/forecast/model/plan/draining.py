@@ -13,7 +13,6 @@ from hooks.rotation.checks.may_move.drain_blockers import (
 from hooks.rotation.model.durations import NEVER, elapsed
 from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.policy.schedule import duration_or_none
 from noderotation.forecast.model.engine.fleet import Fleet
 from noderotation.forecast.wording import roughly
@@ -76,7 +75,11 @@ def _examine(fleet: Fleet, claim: Claim, now: datetime) -> DrainingNode:
     pods = pods_to_drain(fleet.pods_on(claim.node_name))
     budgets = [pdb for name in {pod.namespace for pod in pods} for pdb in fleet.budgets(name)]
     lasting = [pod for pod in pods if not (pod.runs_to_completion or pod.deleting)]
-    guards = sorted({guard for pod in lasting for guard in _guards(pod, budgets, now)})
+    guards = set()
+    for pod in lasting:
+        if do_not_disrupt_blocker(pod, now):
+            guards.add(f"do-not-disrupt on Pod {pod.key}")
+        guards.update(f"PDB {pdb.key}" for pdb in refusing_budgets(pod, budgets))
     blockers = describe_blocking_pods(pods, budgets, now)
     duration = elapsed(claim.drain_start(now), now)
     # A drain that waits only for protected Jobs or for a slow shutdown ends by itself.
@@ -88,7 +91,7 @@ def _examine(fleet: Fleet, claim: Claim, now: datetime) -> DrainingNode:
     is_stuck = is_endless or (duration > _LONG_DRAIN and not only_waits)
     if is_shutting_down(claim, now):
         is_stuck = False
-    return DrainingNode(claim, duration, blockers, guards, is_stuck)
+    return DrainingNode(claim, duration, blockers, sorted(guards), is_stuck)
 
 
 def describe_drains(nodes: Sequence[DrainingNode]) -> Iterator[str]:
@@ -100,10 +103,3 @@ def describe_drains(nodes: Sequence[DrainingNode]) -> Iterator[str]:
             yield f"{node.description} {node.advice}"
         elif node.is_stuck or node.blockers:
             yield node.description
-
-
-def _guards(pod: Pod, budgets: Sequence[Budget], now: datetime) -> Iterator[str]:
-    if do_not_disrupt_blocker(pod, now):
-        yield f"do-not-disrupt on Pod {pod.key}"
-    for pdb in refusing_budgets(pod, budgets):
-        yield f"PDB {pdb.key}"
