@@ -5,8 +5,9 @@ from pathlib import PurePath
 from typing import Final
 
 from hooks import names
+from hooks.protocol.ownership import dict_at
 from noderotation.console import InputError
-from noderotation.inputs.documents import Document, Json, mapping_at, text_at
+from noderotation.inputs.documents import Document, Json, text_at
 from noderotation.inputs.merging import AUTOSCALER, PDB, differences
 from noderotation.inputs.modelled import configures_drain, type_of
 
@@ -36,13 +37,18 @@ def split_off_manifests(documents: Sequence[Document]) -> tuple[list[Document], 
     stored = []
     manifests = []
     added: set[Key] = set()
+    noted_kinds = {names.NODEPOOL_KIND, *NAMESPACED_KINDS}
     follows_dump = False
     for document in documents:
         key = key_of(document.value)
         first = first_copies.setdefault(key, document)
-        if first is document and follows_dump and not uid_of(document) and _is_noted(key[1]):
+        kind = key[1]
+        is_new = first is document and follows_dump and not uid_of(document)
+        # A new object of these kinds is validated, or gets a note if it has no effect.
+        is_noted = kind in noted_kinds or kind.endswith("NodeClass")
+        if is_new and is_noted:
             added.add(key)
-        follows_dump |= key[1] == names.NODEPOOL_KIND and bool(uid_of(document))
+        follows_dump |= kind == names.NODEPOOL_KIND and bool(uid_of(document))
         if key in added or (first is not document and _changes(first, document, dump_files)):
             manifests.append(document)
         else:
@@ -82,7 +88,7 @@ def split_for_forecast(documents: Sequence[Document]) -> tuple[list[Document], l
 
 def _is_from_server(document: Document) -> bool:
     """Return whether the object has been dumped, even if its UID was removed afterwards."""
-    meta = mapping_at(document.value, "metadata")
+    meta = dict_at(document.value, "metadata")
     return bool(meta.get("uid") or meta.get("resourceVersion") or meta.get("creationTimestamp"))
 
 
@@ -102,11 +108,6 @@ def _beside_handwritten_cluster(
     return [e for e in written if (e.source, e.listed) in outside and not configures_drain(e.value)]
 
 
-def _is_noted(kind: str) -> bool:
-    """Return whether a new object of this kind is validated, or gets a note if it has no effect."""
-    return kind in {names.NODEPOOL_KIND, *NAMESPACED_KINDS} or kind.endswith("NodeClass")
-
-
 def _changes(first: Document, later: Document, dump_files: set[str]) -> bool:
     """Return whether the later copy of an object is an edit of the first one."""
     if uid_of(later):
@@ -121,7 +122,7 @@ def _changes(first: Document, later: Document, dump_files: set[str]) -> bool:
 
 def _is_edited_copy(first: Json, later: Json) -> bool:
     """Return whether a dumped object was edited by hand. The API server would have raised its generation."""
-    old, new = (mapping_at(each, "metadata").get("generation") for each in (first, later))
+    old, new = (dict_at(each, "metadata").get("generation") for each in (first, later))
     # Karpenter would also have renewed its hash, which a server-side dry run does not do.
     hashes = [
         text_at(each, "metadata", "annotations", names.NODEPOOL_HASH_ANNOTATION)
