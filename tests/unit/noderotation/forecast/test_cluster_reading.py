@@ -281,4 +281,5 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "volume_limits",
     }
     reads = {name for name in vars(Reader) if not name.startswith("_")}
-    assert reads - complete <= set(vars(cluster_reading.RecordingFleet))
+    # `once` only passes the reader on, and each round of look-ups begins without its earlier answers.
+    assert reads - complete - {"once"} <= set(vars(cluster_reading.RecordingFleet))
