@@ -155,7 +155,8 @@ class WatchStream:
     def __iter__(self) -> Iterator[WatchEvent]:
         """Yield events until the server or :meth:`close` ends the watch; raise ApiError."""
         try:
-            for line in self._lines():
+            # Each event comes as a chunk of its own and is given on at once.
+            for line in filter(None, self._response.iter_lines(chunk_size=None)):
                 event = json.loads(line)
                 if event["type"] == "ERROR":
                     raise _from_status(event["object"], "watch")
@@ -170,13 +171,6 @@ class WatchStream:
         """End the watch, also when another thread waits in it."""
         self._closed.set()
         cut_off(self._response.raw)
-
-    def _lines(self) -> Iterator[bytes]:
-        # Each event comes as a chunk of its own and is given on at once.
-        rest = b""
-        for chunk in self._response.iter_content(chunk_size=None):
-            *lines, rest = (rest + chunk).split(b"\n")
-            yield from filter(None, lines)
 
 
 def _path(resource: Resource, namespace: str = "", name: str = "", subresource: str = "") -> str:

@@ -96,8 +96,10 @@ class Informer:
 
     def _put(self, key: Key, new: Obj | None) -> None:
         old = self._objects.pop(key, None)
-        if old is not None:
-            self._disown(key, old)
+        if old is not None and (owner := _owner_of(old)) is not None:
+            self._owned[owner].pop(key, None)
+            if not self._owned[owner]:
+                del self._owned[owner]
         if new is not None:
             self._objects[key] = new
             owner = _owner_of(new)
@@ -105,10 +107,3 @@ class Informer:
                 self._owned[owner][key] = new
         if old is not None or new is not None:
             self._untold.put((old, new))
-
-    def _disown(self, key: Key, old: Obj) -> None:
-        owner = _owner_of(old)
-        if owner is not None:
-            self._owned[owner].pop(key, None)
-            if not self._owned[owner]:
-                del self._owned[owner]

@@ -56,7 +56,13 @@ class Reflector:
             try:
                 self._follow_once()
             except ApiError as error:
-                self._recover(error)
+                if error.is_expired:
+                    # The server has forgotten this version, so begin with a new list.
+                    self._version = ""
+                elif not self._threads.stopping.is_set():
+                    _log.warning("%s: %s", self._informer.resource.plural, error)
+                    self._threads.stopping.wait(self._pause)
+                    self._pause = min(self._pause * 2, _LONGEST_PAUSE)
 
     def _follow_once(self) -> None:
         resource = self._informer.resource
@@ -74,13 +80,3 @@ class Reflector:
         for event in watch:
             self._informer.apply(event)
             self._version = resource_version_of(event.obj)
-
-    def _recover(self, error: ApiError) -> None:
-        if error.is_expired:
-            self._version = ""
-            return
-        if self._threads.stopping.is_set():
-            return
-        _log.warning("%s: %s", self._informer.resource.plural, error)
-        self._threads.stopping.wait(self._pause)
-        self._pause = min(self._pause * 2, _LONGEST_PAUSE)

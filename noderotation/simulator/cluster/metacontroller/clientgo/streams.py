@@ -1,7 +1,8 @@
 """Ending a response that another thread is reading.
 
-Owns the one trick that :mod:`urllib3` has no call for: closing a response doesn't wake a thread
-that waits in it, shutting its connection down does.
+Closing a response doesn't wake a thread that waits in it, but shutting its connection down does.
+urllib3's ``HTTPResponse.shutdown()`` does that on the TLS socket itself, which then stops decrypting,
+so the reader would take encrypted bytes for text. This module shuts down a duplicate of the socket.
 """
 
 import os

@@ -36,18 +36,17 @@ class Backoff[K: Hashable]:
         failures = self._failures.get(key, 0)
         self._failures[key] = failures + 1
         doubled = BASE_DELAY * 2.0 ** min(failures, 64)
-        return max(min(doubled, MAX_DELAY), self._take_token())
-
-    def forget(self, key: K) -> None:
-        """Let the next failure of this key be its first."""
-        self._failures.pop(key, None)
-
-    def _take_token(self) -> float:
+        # The retry takes a token from the bucket, and waits for it if the bucket is empty.
         now = self._clock()
         refilled = self._tokens + (now - self._filled_at) * _BUCKET_RATE
         self._tokens = min(refilled, _BUCKET_SIZE) - 1
         self._filled_at = now
-        return max(-self._tokens / _BUCKET_RATE, 0.0)
+        until_token = max(-self._tokens / _BUCKET_RATE, 0.0)
+        return max(min(doubled, MAX_DELAY), until_token)
+
+    def forget(self, key: K) -> None:
+        """Let the next failure of this key be its first."""
+        self._failures.pop(key, None)
 
 
 class WorkQueue[K: Hashable]:
@@ -98,7 +97,13 @@ class WorkQueue[K: Hashable]:
     def take(self) -> K | None:
         """Hand out a key that is ready now, without waiting."""
         with self._changed:
-            self._move_due()
+            now = self._clock()
+            while self._timers and self._timers[0][0] <= now:
+                due, _, key = heapq.heappop(self._timers)
+                # An entry that an earlier time has overtaken is left in the heap and skipped here.
+                if self._due.get(key) == due:
+                    del self._due[key]
+                    self._add(key)
             if not self._ready:
                 return None
             key = self._ready.popleft()
@@ -112,7 +117,8 @@ class WorkQueue[K: Hashable]:
             while not self._shut:
                 if (key := self.take()) is not None:
                     return key
-                self._changed.wait(self._seconds_to_next())
+                timeout = max(self._timers[0][0] - self._clock(), 0.0) if self._timers else None
+                self._changed.wait(timeout)
         return None
 
     def done(self, key: K) -> None:
@@ -141,15 +147,3 @@ class WorkQueue[K: Hashable]:
         if key not in self._processing:
             self._ready.append(key)
             self._changed.notify()
-
-    def _move_due(self) -> None:
-        now = self._clock()
-        while self._timers and self._timers[0][0] <= now:
-            due, _, key = heapq.heappop(self._timers)
-            # An entry that an earlier time has overtaken is left in the heap and skipped here.
-            if self._due.get(key) == due:
-                del self._due[key]
-                self._add(key)
-
-    def _seconds_to_next(self) -> float | None:
-        return max(self._timers[0][0] - self._clock(), 0.0) if self._timers else None
