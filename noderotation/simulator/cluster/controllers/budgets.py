@@ -64,7 +64,12 @@ class Budgets(NamespacedController):
     def _report(
         self, budget: Obj, pods: Sequence[Obj], expected: int, desired: int, now: datetime
     ) -> None:
-        disrupted = _disrupted(budget, pods, now)
+        # A Pod whose eviction was granted is about to be deleted, so it doesn't count as healthy.
+        granted: dict[str, str] = (budget.get("status") or {}).get("disruptedPods") or {}
+        staying = {name_of(pod) for pod in pods if not is_terminating(pod)}
+        disrupted = {
+            name: at for name, at in granted.items() if name in staying and _until(at) > now
+        }
         for text in disrupted.values():
             self.wake_at(_until(text))
         healthy = sum(
@@ -171,13 +176,6 @@ def _workload(store: ObjectStore, namespace: str, reference: Obj) -> Obj | None:
         return found
     # Without its Deployment, a ReplicaSet is still found through its scale subresource.
     return _workload(store, namespace, above) or found
-
-
-def _disrupted(budget: Obj, pods: Sequence[Obj], now: datetime) -> dict[str, str]:
-    """Return the Pods that are about to be deleted, with the time when that was granted."""
-    granted: dict[str, str] = (budget.get("status") or {}).get("disruptedPods") or {}
-    staying = {name_of(pod) for pod in pods if not is_terminating(pod)}
-    return {name: at for name, at in granted.items() if name in staying and _until(at) > now}
 
 
 def _until(granted: str) -> datetime:

@@ -66,7 +66,8 @@ class DaemonSets(LevelTriggeredController):
         """Return the Pods by the Node that they are on or made for."""
         found: dict[str, list[Obj]] = {}
         for pod in self.owned(PODS, daemon_set):
-            found.setdefault(_target(pod), []).append(pod)
+            node = node_name_of(pod) or next(iter(named_nodes(pod) or ()), "")
+            found.setdefault(node, []).append(pod)
         return found
 
     def _manage(self, daemon_set: Obj, template: Obj, nodes: Sequence[Obj]) -> set[str]:
@@ -144,10 +145,6 @@ def _suits(pod: Obj, node: Obj) -> tuple[bool, bool]:
         return False, False
     taints: list[Obj] = (node.get("spec") or {}).get("taints") or []
     return tolerates(pod, taints), tolerates(pod, taints, ("NoExecute",))
-
-
-def _target(pod: Obj) -> str:
-    return node_name_of(pod) or next(iter(named_nodes(pod) or ()), "")
 
 
 def _age(pod: Obj) -> tuple[bool, str]:

@@ -77,7 +77,14 @@ class Deployments(NamespacedController):
         for deployment in self.store.all(DEPLOYMENTS, namespace):
             self._note_pause(deployment, now)
             is_rollout = self._act(self._family(deployment), now)
-            self._report(deployment, now, is_rollout=is_rollout)
+            # The status describes the ReplicaSets as they are after that step.
+            family = self._family(deployment)
+            told = dict(family.deployment)
+            report(told, family, now, is_rollout=is_rollout)
+            self.put_status(DEPLOYMENTS, family.deployment, told["status"])
+            timeout = times_out_at(told)
+            if is_rollout and timeout is not None and timeout > now:
+                self.wake_at(timeout)
 
     def _family(self, deployment: Obj) -> Family:
         """Read a Deployment and its ReplicaSets as they are now."""
@@ -220,15 +227,6 @@ class Deployments(NamespacedController):
         told = (PAUSED, "Deployment is paused") if is_paused else (RESUMED, "Deployment is resumed")
         condition = progress("Unknown", *told)
         self.modify(DEPLOYMENTS, deployment, lambda it: note(it, condition, now), "status")
-
-    def _report(self, deployment: Obj, now: datetime, *, is_rollout: bool) -> None:
-        family = self._family(deployment)
-        told = dict(family.deployment)
-        report(told, family, now, is_rollout=is_rollout)
-        self.put_status(DEPLOYMENTS, family.deployment, told["status"])
-        timeout = times_out_at(told)
-        if is_rollout and timeout is not None and timeout > now:
-            self.wake_at(timeout)
 
 
 def _revision(replica_set: Obj) -> int:

@@ -42,7 +42,13 @@ def report(deployment: Obj, family: Family, now: datetime, *, is_rollout: bool) 
     _set_available(deployment, family, counts["availableReplicas"], now)
     if is_rollout:
         _set_progress(deployment, family, before, counts, now)
-    _set_failure(deployment, family)
+    # The Deployment repeats the failure of the newest ReplicaSet that has one.
+    failures = (condition_of(one, "ReplicaFailure") for one in reversed(family.all))
+    failure = next((one for one in failures if one is not None), None)
+    if failure is None:
+        _drop(deployment, "ReplicaFailure")
+    elif condition_of(deployment, "ReplicaFailure") is None:
+        _put(deployment, {**failure, "lastUpdateTime": failure["lastTransitionTime"]})
 
 
 def note(deployment: Obj, condition: Obj, now: datetime) -> None:
@@ -139,16 +145,6 @@ def _has_progressed(before: Obj, counts: dict[str, int]) -> bool:
         or counts["readyReplicas"] > was("readyReplicas")
         or counts["availableReplicas"] > was("availableReplicas")
     )
-
-
-def _set_failure(deployment: Obj, family: Family) -> None:
-    newest_first = family.all[::-1]
-    failures = (condition_of(one, "ReplicaFailure") for one in newest_first)
-    failure = next((one for one in failures if one is not None), None)
-    if failure is None:
-        _drop(deployment, "ReplicaFailure")
-    elif condition_of(deployment, "ReplicaFailure") is None:
-        _put(deployment, {**failure, "lastUpdateTime": failure["lastTransitionTime"]})
 
 
 def _put(deployment: Obj, condition: Obj) -> None:

@@ -42,7 +42,13 @@ class EndpointSlices(LevelTriggeredController):
 
     def _sync(self, service: Obj) -> None:
         namespace = namespace_of(service)
-        pods = [pod for pod in self.store.all(PODS, namespace) if _stands_for(pod, service)]
+        pods = []
+        for pod in self.store.all(PODS, namespace):
+            # A Pod needs an address to be an endpoint, but it need not be ready.
+            if is_finished(pod) or not (pod.get("status") or {}).get("podIPs"):
+                continue
+            if service["spec"]["selector"].items() <= labels_of(pod).items():
+                pods.append(pod)
         wanted: Obj = {
             "endpoints": [self._endpoint(pod) for pod in pods],
             "ports": list(_ports(service, pods)),
@@ -81,14 +87,6 @@ class EndpointSlices(LevelTriggeredController):
             "nodeName": node_name_of(pod),
             **({"zone": zone} if zone else {}),
         }
-
-
-def _stands_for(pod: Obj, service: Obj) -> bool:
-    """Tell whether a Pod with an address belongs to a Service, ready or not."""
-    if is_finished(pod) or not (pod.get("status") or {}).get("podIPs"):
-        return False
-    wanted: Obj = service["spec"]["selector"]
-    return wanted.items() <= labels_of(pod).items()
 
 
 def _slice(service: Obj) -> Obj:

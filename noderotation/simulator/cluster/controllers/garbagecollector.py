@@ -90,9 +90,18 @@ class GarbageCollector(LevelTriggeredController):
         solid: list[Obj] = []
         waiting = False
         for reference in _references(obj):
-            is_there, waits = self._owner(reference, namespace_of(obj))
-            waiting = waiting or waits
-            if is_there and not waits:
+            resource = self._kinds.get((reference["apiVersion"], reference["kind"]))
+            if resource is None:
+                # An owner of an unknown kind cannot be looked up, so it counts as present.
+                solid.append(reference)
+                continue
+            owner = self.store.find(resource, namespace_of(obj), reference["name"])
+            if owner is None or uid_of(owner) != reference["uid"]:
+                continue
+            if _is_held(owner):
+                # The owner waits until what it owns is deleted.
+                waiting = True
+            else:
                 solid.append(reference)
         if not solid:
             # Whoever owns something itself is deleted in the way of its owner.
@@ -106,17 +115,6 @@ class GarbageCollector(LevelTriggeredController):
         """The objects that refer to this one now."""
         found = (self.store.find(*item) for item in self._dependents.get(uid_of(obj), ()))
         return [one for one in found if one is not None and uid_of(obj) in _owners(one)]
-
-    def _owner(self, reference: Obj, namespace: str) -> tuple[bool, bool]:
-        """Whether an owner is there, and whether it waits for what it owns to go."""
-        resource = self._kinds.get((reference["apiVersion"], reference["kind"]))
-        if resource is None:
-            # Nobody can tell, so nothing is done.
-            return True, False
-        owner = self.store.find(resource, namespace, reference["name"])
-        if owner is None or uid_of(owner) != reference["uid"]:
-            return False, False
-        return True, _is_held(owner)
 
 
 def _references(obj: Obj) -> list[Obj]:

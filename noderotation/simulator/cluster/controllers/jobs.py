@@ -39,7 +39,12 @@ class Jobs(NamespacedController):
 
     def _sync(self, job: Obj, pods: Sequence[Obj], now: datetime) -> None:
         active = [pod for pod in pods if is_active(pod)]
-        succeeded = (job.get("status") or {}).get("succeeded", 0) + self._count_successes(pods)
+        succeeded = (job.get("status") or {}).get("succeeded", 0)
+        for pod in pods:
+            # The mark keeps the next sync from counting the Pod again.
+            if phase_of(pod) == "Succeeded" and _COUNTED not in annotations_of(pod):
+                self.modify(PODS, pod, _mark_counted)
+                succeeded += 1
         wanted = _wanted(job["spec"], succeeded, len(active))
         for _ in range(wanted - len(active)):
             self.attempt(uid_of(job), lambda: self.store.create(PODS, pod_from(job)))
@@ -54,13 +59,6 @@ class Jobs(NamespacedController):
             complete = {"type": "Complete", "status": "True", "lastTransitionTime": stamp(now)}
             status |= {"conditions": [complete], "completionTime": stamp(now)}
         self.put_status(JOBS, job, status)
-
-    def _count_successes(self, pods: Sequence[Obj]) -> int:
-        """Mark the Pods that have succeeded since the last sync, and return their number."""
-        new = [p for p in pods if phase_of(p) == "Succeeded" and _COUNTED not in annotations_of(p)]
-        for pod in new:
-            self.modify(PODS, pod, _mark_counted)
-        return len(new)
 
 
 def _wanted(spec: Obj, succeeded: int, active: int) -> int:

@@ -29,15 +29,13 @@ class NamespacedController(LevelTriggeredController):
             if event.resource in self.watches:
                 self._due_by_namespace[namespace_of(event.obj)] = now
         for namespace, due in sorted(self._due_by_namespace.items()):
-            if due <= now:
-                self._visit(namespace, now)
+            if due > now:
+                continue
+            self._due = None
+            # If a write conflicts, this call raises, and the namespace stays due.
+            self.reconcile_namespace(namespace, now)
+            if (again := self.next_due()) is None:
+                del self._due_by_namespace[namespace]
+            else:
+                self._due_by_namespace[namespace] = again
         self._due = min(self._due_by_namespace.values(), default=None)
-
-    def _visit(self, namespace: str, now: datetime) -> None:
-        self._due = None
-        # If a write conflicts, this call raises, and the namespace stays due.
-        self.reconcile_namespace(namespace, now)
-        if (due := self.next_due()) is None:
-            del self._due_by_namespace[namespace]
-        else:
-            self._due_by_namespace[namespace] = due

@@ -27,10 +27,14 @@ def created(pod: Obj, node: Obj, now: datetime) -> None:
     set_condition(pod, now, pod_condition("Initialized", "True"))
     _set_readiness(pod, now, is_ready=False)
     status["conditions"] += earlier
-    address = _address(pod)
+    # The UID gives an address that is the Pod's own, and the same in each run.
+    digits = UUID(uid_of(pod)).int
+    address = f"10.{digits >> 16 & 255}.{digits >> 8 & 255}.{digits & 255}"
+    of_node: list[Obj] = (node.get("status") or {}).get("addresses") or []
+    internal = (one["address"] for one in of_node if one.get("type") == "InternalIP")
     status.update(
         phase="Pending",
-        hostIP=_host_address(node),
+        hostIP=next(internal, _NO_ADDRESS),
         podIP=address,
         podIPs=[{"ip": address}],
         containerStatuses=[
@@ -176,15 +180,3 @@ def _container(container: Obj, state: Obj, *, is_ready: bool) -> Obj:
         "started": False,
         "state": state,
     }
-
-
-def _address(pod: Obj) -> str:
-    """Return an address that is a Pod's own and the same in each run."""
-    digits = UUID(uid_of(pod)).int
-    return f"10.{digits >> 16 & 255}.{digits >> 8 & 255}.{digits & 255}"
-
-
-def _host_address(node: Obj) -> str:
-    addresses: list[Obj] = (node.get("status") or {}).get("addresses") or []
-    internal = (one["address"] for one in addresses if one.get("type") == "InternalIP")
-    return next(internal, _NO_ADDRESS)

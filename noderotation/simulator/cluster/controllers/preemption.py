@@ -66,7 +66,10 @@ def may_not_preempt(pod: Obj, snapshot: Snapshot, results: Mapping[str, FitResul
     nominated: str = (pod.get("status") or {}).get("nominatedNodeName") or ""
     if nominated in results and not results[nominated].is_final:
         for other in snapshot.pods_at(nominated):
-            if priority_of(other) < priority_of(pod) and _is_being_preempted(other):
+            if priority_of(other) >= priority_of(pod) or not is_terminating(other):
+                continue
+            # A victim of an earlier preemption is still making room on the nominated Node.
+            if (condition_of(other, "DisruptionTarget") or {}).get("reason") == BY_SCHEDULER:
                 return WAITING
     return None
 
@@ -151,8 +154,3 @@ def _start(pod: Obj) -> str:
 def _began(pod: Obj) -> float:
     start = _start(pod)
     return datetime.fromisoformat(start).timestamp() if start else 0.0
-
-
-def _is_being_preempted(pod: Obj) -> bool:
-    condition = condition_of(pod, "DisruptionTarget") or {}
-    return is_terminating(pod) and condition.get("reason") == BY_SCHEDULER

@@ -88,8 +88,9 @@ class ReplicaSets(NamespacedController):
         error = None if is_terminating(replica_set) else self._manage(replica_set, active)
         min_ready = timedelta(seconds=replica_set["spec"].get("minReadySeconds") or 0)
         moments = filter(None, (available_at(pod, min_ready) for pod in active))
+        labels = labels_of(replica_set["spec"]["template"]).items()
         counts = {
-            "fullyLabeledReplicas": _fully_labelled(replica_set, active),
+            "fullyLabeledReplicas": sum(1 for pod in active if labels <= labels_of(pod).items()),
             "readyReplicas": sum(1 for pod in active if is_ready(pod)),
             "availableReplicas": sum(map(self.is_due, moments)),
         }
@@ -145,11 +146,6 @@ def by_worth(pods: Sequence[Obj]) -> list[Obj]:
         )
 
     return sorted(pods, key=worth)
-
-
-def _fully_labelled(replica_set: Obj, active: Sequence[Obj]) -> int:
-    wanted = labels_of(replica_set["spec"]["template"]).items()
-    return sum(1 for pod in active if wanted <= labels_of(pod).items())
 
 
 def _failures(replica_set: Obj, error: ApiError | None, now: datetime) -> list[Obj]:

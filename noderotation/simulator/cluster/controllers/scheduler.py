@@ -103,7 +103,10 @@ class Scheduler(LevelTriggeredController):
             nominated = why.node if isinstance(why, Preemption) else ""
         if isinstance(why, Preemption):
             self._refuse(pod, message, nominated, now)
-            self._push_aside(why)
+            cause = f"{_NAME}: preempting to accommodate a higher priority pod"
+            for victim in why.victims:
+                if is_active(victim):
+                    self.disrupt(victim, BY_SCHEDULER, cause)
             return False
         if why == WAITING:
             # The end of a victim brings its next turn; until then it was told all there is.
@@ -146,12 +149,6 @@ class Scheduler(LevelTriggeredController):
                 it["status"].pop("nominatedNodeName", None)
 
         self.modify(PODS, pod, refused, "status")
-
-    def _push_aside(self, preemption: Preemption) -> None:
-        message = f"{_NAME}: preempting to accommodate a higher priority pod"
-        for victim in preemption.victims:
-            if is_active(victim):
-                self.disrupt(victim, BY_SCHEDULER, message)
 
 
 def _is_waiting(pod: Obj) -> bool:

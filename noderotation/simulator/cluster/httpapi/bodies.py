@@ -131,15 +131,10 @@ def decoded(body: bytes) -> Obj | list[Obj]:
     try:
         value: object = json.loads(body)
     except ValueError:
-        value = _from_yaml(body)
+        try:
+            value = yaml.safe_load(body)
+        except (yaml.YAMLError, UnicodeError) as error:
+            raise bad_request(f"the body of the request can't be decoded: {error}") from error
     if not isinstance(value, dict | list):
         raise bad_request("the body of the request is neither a JSON object nor a list")
-    return value
-
-
-def _from_yaml(body: bytes) -> object:
-    try:
-        value: object = yaml.safe_load(body)
-    except (yaml.YAMLError, UnicodeError) as error:
-        raise bad_request(f"the body of the request can't be decoded: {error}") from error
     return value

@@ -51,7 +51,11 @@ class Reader:
         """Answer with a list, or a page of one."""
         token = request.query.get("continue", "")
         rest = self._rest(token) if token else self._all(target, request)
-        limit = _number(request, "limit")
+        asked = request.query.get("limit") or "0"
+        try:
+            limit = int(asked)
+        except ValueError:
+            raise bad_request(f"limit is no number: {asked!r}") from None
         metadata: Obj = {"resourceVersion": str(rest.revision)}
         items = rest.items
         if 0 < limit < len(items):
@@ -100,11 +104,3 @@ def matcher_of(target: Target, request: Request) -> Matcher:
         request.query.get("labelSelector", ""),
         request.query.get("fieldSelector", ""),
     )
-
-
-def _number(request: Request, key: str) -> int:
-    text = request.query.get(key) or "0"
-    try:
-        return int(text)
-    except ValueError:
-        raise bad_request(f"{key} is no number: {text!r}") from None

@@ -62,8 +62,15 @@ class Conditions:
     def _set(self, kind: str, status: str, reason: str, message: str) -> None:
         old = condition_of(self.obj, kind)
         generation = generation_of(self.obj)
+        if old is not None and old["status"] == status:
+            since = str(old["lastTransitionTime"])
+        elif old is None and kind in (names.READY, *self.dependents):
+            # Ready and the conditions that it depends on are as old as the object.
+            since = str(metadata_of(self.obj)["creationTimestamp"])
+        else:
+            since = stamp(self.now)
         new = {
-            "lastTransitionTime": self._transition(kind, status, old),
+            "lastTransitionTime": since,
             "message": message,
             "observedGeneration": generation,
             "reason": reason,
@@ -78,13 +85,6 @@ class Conditions:
         self._status()["conditions"] = sorted([*others, new], key=_place)
         if kind != names.READY:
             self._follow()
-
-    def _transition(self, kind: str, status: str, old: Obj | None) -> str:
-        if old is not None and old["status"] == status:
-            return str(old["lastTransitionTime"])
-        if old is None and kind in (names.READY, *self.dependents):
-            return str(metadata_of(self.obj)["creationTimestamp"])
-        return stamp(self.now)
 
     def _follow(self) -> None:
         """Let Ready say what the others say together."""

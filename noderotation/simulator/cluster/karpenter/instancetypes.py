@@ -10,7 +10,6 @@ extended, for scenarios with extended resources or huge pages. Seen in
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from decimal import Decimal
 from functools import cached_property
 from typing import Final
 
@@ -135,20 +134,13 @@ def instance_type(
             **(more or {}),
         }
     )
-    return InstanceType(name, capacity, _offerings(_price(capacity), zones), arch, os)
-
-
-def _price(capacity: Amounts) -> float:
-    cpu, memory = float(capacity["cpu"]), float(capacity["memory"])
-    return _PER_CPU * cpu + _PER_GIGABYTE * memory / float(Decimal("1e9"))
-
-
-def _offerings(price: float, zones: Iterable[str]) -> tuple[Offering, ...]:
-    return tuple(
+    price = _PER_CPU * float(capacity["cpu"]) + _PER_GIGABYTE * float(capacity["memory"]) / 1e9
+    offerings = tuple(
         Offering(zone, kind, price * factor)
         for zone in zones
         for kind, factor in ((names.SPOT, _SPOT_DISCOUNT), (names.ON_DEMAND, 1.0))
     )
+    return InstanceType(name, capacity, offerings, arch, os)
 
 
 def _family_of(name: str) -> str:

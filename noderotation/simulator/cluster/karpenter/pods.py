@@ -79,12 +79,11 @@ def is_reschedulable(pod: Obj) -> bool:
 
 def holds_up_drain(pod: Obj, now: datetime) -> bool:
     """Tell whether a drain waits for it."""
-    return (
-        not is_finished(pod)
-        and not _tolerates_disruption(pod)
-        and not _is_stuck(pod, now)
-        and not _is_static(pod)
-    )
+    if is_finished(pod) or _tolerates_disruption(pod) or _is_static(pod):
+        return False
+    # A Pod that is stuck in Terminating would block the drain for ever.
+    ends = deleted_at(pod)
+    return ends is None or now - ends <= STUCK_AFTER
 
 
 def is_evictable(pod: Obj, now: datetime) -> bool:
@@ -168,9 +167,14 @@ class BudgetLimits:
         ]
         if len(matching) > 1:
             return False
-        if not matching or (_lets_unhealthy_go(matching[0]) and _is_unready(pod)):
+        if not matching:
             return True
-        return not blocks(matching[0])
+        (budget,) = matching
+        # Such a PDB doesn't protect a Pod that is not Ready.
+        policy = (budget.get("spec") or {}).get("unhealthyPodEvictionPolicy")
+        if policy == "AlwaysAllow" and (condition_of(pod, "Ready") or {}).get("status") == "False":
+            return True
+        return not blocks(budget)
 
 
 def grace_of(pod: Obj) -> timedelta:
@@ -192,19 +196,6 @@ def _is_static(pod: Obj) -> bool:
 
 def _tolerates_disruption(pod: Obj) -> bool:
     return tolerates(pod, (names.DISRUPTED,))
-
-
-def _is_stuck(pod: Obj, now: datetime) -> bool:
-    ends = deleted_at(pod)
-    return ends is not None and now - ends > STUCK_AFTER
-
-
-def _is_unready(pod: Obj) -> bool:
-    return (condition_of(pod, "Ready") or {}).get("status") == "False"
-
-
-def _lets_unhealthy_go(budget: Obj) -> bool:
-    return (budget.get("spec") or {}).get("unhealthyPodEvictionPolicy") == "AlwaysAllow"
 
 
 def _allowed(budget: Obj) -> int:

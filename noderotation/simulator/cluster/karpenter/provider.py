@@ -86,8 +86,15 @@ class Provider(Reconciler):
     def reconcile(self, now: datetime) -> None:
         view = self.context.view()
         for claim in view.claims:
-            if self._awaits_node(claim) and view.node_of(claim) is None:
-                self._bring_node(claim)
+            # Only an instance that is launched, and still wanted, gets a Node.
+            if not provider_id_of_claim(claim) or is_terminating(claim):
+                continue
+            if is_true(claim, names.REGISTERED) or view.node_of(claim) is not None:
+                continue
+            node_class = _class_of(self.store, claim) or {}
+            delay = span_of(spec_of(node_class).get("nodeRegistrationDelay")) or timedelta()
+            if self.has_taken(f"node {uid_of(claim)}", self.context.pace.register, delay):
+                self.store.create(NODES, _node_of(claim))
         for node in self.store.all(NODES):
             if provider_id_of(node).startswith(names.PROVIDER_PREFIX) and not ready_condition(node):
                 self._make_ready(node, now)
@@ -122,20 +129,6 @@ class Provider(Reconciler):
         silly = rng.choice(_SYLLABLES) + rng.choice(_SYLLABLES)
         letters = "".join(rng.choice(_LETTERS) for _ in range(10))
         return f"kwok-{name_of(claim)}-{silly}-{self._launches}-{letters}-{rng.getrandbits(32)}"
-
-    def _awaits_node(self, claim: Obj) -> bool:
-        return (
-            bool(provider_id_of_claim(claim))
-            and not is_terminating(claim)
-            and not is_true(claim, names.REGISTERED)
-        )
-
-    def _bring_node(self, claim: Obj) -> None:
-        delay = span_of(spec_of(_class_of(self.store, claim) or {}).get("nodeRegistrationDelay"))
-        if self.has_taken(
-            f"node {uid_of(claim)}", self.context.pace.register, delay or timedelta()
-        ):
-            self.store.create(NODES, _node_of(claim))
 
     def _make_ready(self, node: Obj, now: datetime) -> None:
         if self.has_taken(f"ready {uid_of(node)}", self.context.pace.node_ready):

@@ -10,7 +10,6 @@ from typing import override
 from noderotation.simulator.cluster.metacontroller.attachments import manage, observed, wanted
 from noderotation.simulator.cluster.metacontroller.clientgo.informer import Informer
 from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
-from noderotation.simulator.cluster.metacontroller.customize import Grouped
 from noderotation.simulator.cluster.metacontroller.parents import ParentKey
 from noderotation.simulator.cluster.metacontroller.parentupdate import update_parent
 from noderotation.simulator.cluster.metacontroller.syncloop import (
@@ -50,7 +49,14 @@ class Decorator(SyncLoop):
     def _sync_parent(self, key: ParentKey, parent: Obj) -> None:
         api, discovery, name = self._context.api, self._context.discovery, self.spec.name
         there = observed(parent, name, self._children)
-        answer = self._ask(self._request(parent, there), "sync hook failed")
+        request = {
+            "controller": self.spec.document,
+            "object": parent,
+            "attachments": there,
+            "related": self._related_to(parent),
+            "finalizing": False,
+        }
+        answer = self._ask(request, "sync hook failed")
         self._look_again(key, answer)
         resource = discovery.by_kind(key.api_version, key.kind)
         outcome = update_parent(api, resource, parent, answer)
@@ -65,12 +71,3 @@ class Decorator(SyncLoop):
             "%s %s: %s, deleted %s, created %s, again in %gs",
             *(name, key.shown, outcome, done.deleted, done.created, answer.resync_after),
         )
-
-    def _request(self, parent: Obj, there: Grouped) -> Obj:
-        return {
-            "controller": self.spec.document,
-            "object": parent,
-            "attachments": there,
-            "related": self._related_to(parent),
-            "finalizing": False,
-        }

@@ -19,7 +19,7 @@ from noderotation.simulator.cluster.metacontroller.answers import (
 from noderotation.simulator.cluster.metacontroller.controllerspec import ControllerSpec
 from noderotation.simulator.cluster.metacontroller.syncloop import Hooks
 from noderotation.simulator.cluster.metacontroller.webhook import Hook, HttpTransport
-from noderotation.simulator.cluster.metacontroller.webhookspec import SecretKey, WebhookSpec
+from noderotation.simulator.cluster.metacontroller.webhookspec import SecretKey
 
 type Dial = Callable[[str, float, str], HttpTransport]
 """URL, time-out and Authorization header to the way there."""
@@ -30,17 +30,16 @@ def connect(
     spec: ControllerSpec, api: ApiClient, dial: Dial = HttpTransport
 ) -> tuple[Hooks, list[HttpTransport]]:
     """Make the hooks of a controller; raises ClusterError when a token can't be had."""
-    webhooks = (spec.sync, spec.customize)
-    transports = [_transport(webhook, api, dial) for webhook in webhooks if webhook is not None]
+    transports = []
+    for webhook in (spec.sync, spec.customize):
+        if webhook is None:
+            continue
+        secret = webhook.authorization
+        authorization = "" if secret is None else _authorization(api, secret)
+        transports.append(dial(webhook.url, webhook.timeout, authorization))
     decode = decode_composite if spec.kind == "CompositeController" else decode_sync
     customize = None if spec.customize is None else Hook(transports[1], decode_customize)
     return Hooks(Hook(transports[0], decode), customize), transports
-
-
-def _transport(webhook: WebhookSpec, api: ApiClient, dial: Dial) -> HttpTransport:
-    secret = webhook.authorization
-    authorization = "" if secret is None else _authorization(api, secret)
-    return dial(webhook.url, webhook.timeout, authorization)
 
 
 def _authorization(api: ApiClient, secret: SecretKey) -> str:

@@ -52,24 +52,18 @@ def admit(storage: Storage, resource: Resource, obj: Obj, now: datetime) -> None
     if resource == kinds.EVENTS:
         check_event(obj)
     complete(resource, obj)
-    _set_first_status(resource, obj)
+    # The server sets the first status, except that a kubelet creates its Node with what it knows.
+    if resource != kinds.NODES:
+        if resource.has_status:
+            obj.pop("status", None)
+        if (first := _FIRST_STATUS.get(resource.plural)) is not None:
+            obj["status"] = copied(first)
     if resource == kinds.PODS:
         namespace = namespace_of(obj)
         admit_pod(obj, storage.all(kinds.PRIORITYCLASSES, None))
         quotas = storage.all(kinds.RESOURCEQUOTAS, namespace)
         if quotas:
             check_quotas(obj, quotas, storage.all(kinds.PODS, namespace), now)
-
-
-def _set_first_status(resource: Resource, obj: Obj) -> None:
-    if resource == kinds.NODES:
-        # A kubelet creates its Node with what it knows.
-        return
-    if resource.has_status:
-        obj.pop("status", None)
-    first = _FIRST_STATUS.get(resource.plural)
-    if first is not None:
-        obj["status"] = copied(first)
 
 
 def _check_namespace(storage: Storage, resource: Resource, obj: Obj) -> None:

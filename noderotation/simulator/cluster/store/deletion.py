@@ -113,7 +113,14 @@ def _graceful(stored: Obj, asked: int | None, now: datetime) -> Obj:
     if asked is not None and asked < 0:
         asked = 1
     if not is_terminating(stored):
-        grace = _first_grace(stored, asked)
+        spec: Obj = stored.get("spec") or {}
+        if not spec.get("nodeName") or is_finished(stored):
+            # No kubelet has anything to stop.
+            grace = 0
+        elif asked is None:
+            grace = spec.get("terminationGracePeriodSeconds") or 0
+        else:
+            grace = asked
         return _marked(stored, now + timedelta(seconds=grace), grace)
     known: int = metadata_of(stored)["deletionGracePeriodSeconds"]
     if asked is None or asked >= known:
@@ -125,14 +132,6 @@ def _graceful(stored: Obj, asked: int | None, now: datetime) -> Obj:
     if ends < now:
         ends, grace = now, min(grace, 1)
     return _marked(stored, ends, grace)
-
-
-def _first_grace(stored: Obj, asked: int | None) -> int:
-    spec: Obj = stored.get("spec") or {}
-    if not spec.get("nodeName") or is_finished(stored):
-        return 0
-    own: int = spec.get("terminationGracePeriodSeconds") or 0
-    return own if asked is None else asked
 
 
 def _marked(stored: Obj, ends: datetime, grace: int) -> Obj:

@@ -44,7 +44,11 @@ def _problems(obj: Obj) -> Iterator[FieldProblem]:
         yield _invalid("metadata.name", name, _NAME_RULE)
     for key, value in labels_of(obj).items():
         yield from _key_problems("metadata.labels", key)
-        yield from _value_problems(value)
+        if len(value) > _LONGEST_WORD:
+            yield _invalid("metadata.labels", value, f"must be no more than {_LONGEST_WORD} bytes")
+        elif value and not _WORD.fullmatch(value):
+            rule = f"a valid label must be an empty string or {_WORD_RULE.removeprefix('must ')}"
+            yield _invalid("metadata.labels", value, rule)
     for key in annotations_of(obj):
         yield from _key_problems("metadata.annotations", key)
     size = sum(len(key.encode()) + len(str(it).encode()) for key, it in annotations_of(obj).items())
@@ -61,14 +65,6 @@ def _key_problems(field: str, key: str) -> Iterator[FieldProblem]:
         yield _invalid(field, key, f"name part must be no more than {_LONGEST_WORD} bytes")
     elif not _WORD.fullmatch(word):
         yield _invalid(field, key, f"name part {_WORD_RULE}")
-
-
-def _value_problems(value: str) -> Iterator[FieldProblem]:
-    if len(value) > _LONGEST_WORD:
-        yield _invalid("metadata.labels", value, f"must be no more than {_LONGEST_WORD} bytes")
-    elif value and not _WORD.fullmatch(value):
-        rule = f"a valid label must be an empty string or {_WORD_RULE.removeprefix('must ')}"
-        yield _invalid("metadata.labels", value, rule)
 
 
 def _invalid(field: str, value: str, rule: str) -> FieldProblem:

@@ -57,20 +57,15 @@ def patched(resource: Resource, stored: Obj, patch: Obj | list[Obj], content_typ
 def _json_patched(obj: Obj, operations: list[Obj]) -> Obj:
     for operation in operations:
         try:
-            if _tests_for_nothing(obj, operation):
-                continue
+            # Go's library lets a test for null pass where nothing is.
+            if operation.get("op") == "test" and operation.get("value", "") is None:
+                pointer = jsonpointer.JsonPointer(operation.get("path", ""))
+                if pointer.resolve(obj, default=None) is None:
+                    continue
             obj = jsonpatch.apply_patch(obj, [operation], in_place=True)
         except (jsonpatch.JsonPatchException, jsonpointer.JsonPointerException) as error:
             raise inapplicable_patch() from error
     return obj
-
-
-def _tests_for_nothing(obj: Obj, operation: Obj) -> bool:
-    """Tell whether this is a test for null where nothing is, which Go's library lets pass."""
-    if operation.get("op") != "test" or operation.get("value", "") is not None:
-        return False
-    pointer = jsonpointer.JsonPointer(operation.get("path", ""))
-    return pointer.resolve(obj, default=None) is None
 
 
 def _merged(target: Obj, patch: Obj) -> Obj:

@@ -143,7 +143,8 @@ def _resource_problems(spec: Obj) -> Iterator[FieldProblem]:
 def _request_problems(
     field: str, name: str, text: object, limit: object | None
 ) -> Iterator[FieldProblem]:
-    whole = _is_extended(name) or _is_huge_pages(name)
+    is_extended = "/" in name and "kubernetes.io/" not in name
+    whole = is_extended or _is_huge_pages(name)
     if limit is None:
         if whole:
             message = "Required value: Limit must be set for non overcommitable resources"
@@ -155,10 +156,6 @@ def _request_problems(
     must = "equal to" if whole else "less than or equal to"
     message = f'Invalid value: "{text}": must be {must} {name} limit of {limit}'
     yield FieldProblem(f"{field}.requests", "FieldValueInvalid", message)
-
-
-def _is_extended(name: str) -> bool:
-    return "/" in name and "kubernetes.io/" not in name
 
 
 def _is_huge_pages(name: str) -> bool:

@@ -82,7 +82,9 @@ def parse_labels(text: str) -> Selector:
 
 def parse_fields(resource: Resource, text: str) -> Selector:
     """Parse ``spec.nodeName=n,metadata.name!=m``; raises ApiError 400, also for unknown fields."""
-    found = [_field_requirement(term) for term in _split(text) if term]
+    # Split at the commas that aren't escaped.
+    terms = re.findall(r"(?:[^\\,]|\\.)+", text)
+    found = [_field_requirement(term) for term in terms]
     known = _COMMON | _FIELDS.get(resource, frozenset())
     for requirement in found:
         if requirement.key not in known:
@@ -141,11 +143,6 @@ def _values(tokens: _Tokens) -> Iterator[str]:
     while closing == ",":
         yield tokens.word()
         closing = tokens.take(",", ")")
-
-
-def _split(text: str) -> list[str]:
-    """Split at the commas that aren't escaped."""
-    return re.findall(r"(?:[^\\,]|\\.)+", text)
 
 
 def _field_requirement(term: str) -> Requirement:

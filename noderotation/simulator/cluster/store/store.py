@@ -186,7 +186,9 @@ class ObjectStore:
             if outcome.goes:
                 return self._remove(resource, stored)
             if resource == kinds.NAMESPACES:
-                self._empty(name)
+                for kind, obj in namespaces.contents_of(self._storage, name):
+                    self.delete(kind, name, name_of(obj))
+                self._end_if_empty(name)
             return stored
 
     # --- Parts of a write ---
@@ -239,11 +241,6 @@ class ObjectStore:
         if resource.namespaced:
             self._end_if_empty(namespace_of(obj))
         return gone
-
-    def _empty(self, namespace: str) -> None:
-        for resource, obj in namespaces.contents_of(self._storage, namespace):
-            self.delete(resource, namespace, name_of(obj))
-        self._end_if_empty(namespace)
 
     def _end_if_empty(self, name: str) -> None:
         namespace = namespaces.emptied(self._storage, name)

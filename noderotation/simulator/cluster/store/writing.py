@@ -52,13 +52,22 @@ def merged(resource: Resource, stored: Obj, wanted: Obj, subresource: str) -> Ob
     _check_identity(resource, stored, wanted)
     result = _parts(resource, stored, wanted, subresource)
     result["apiVersion"], result["kind"] = resource.api_version, resource.kind
-    _keep_servers_own(stored, result)
+    # A client cannot change the metadata that the server owns.
+    before, after = metadata_of(stored), result["metadata"]
+    for key in _SERVERS_OWN:
+        _with(after, key, before.get(key))
+    tidy_metadata(after)
     if result == stored:
         return stored
     _check_finalizers(resource, stored, result)
     check_metadata(resource, result)
     if subresource != STATUS:
-        _check_fixed_parts(resource, stored, result)
+        if resource == kinds.PODS:
+            check_pod_update(stored, result)
+        if resource == kinds.NODECLAIMS and stored.get("spec") != result.get("spec"):
+            # A rule of Karpenter's CRD.
+            problem = FieldProblem("spec", "FieldValueInvalid", "Invalid value: spec is immutable")
+            raise invalid(resource, name_of(stored), problem)
     if kinds.counts_generations(resource) and subresource == "" and _grows(stored, result):
         result["metadata"]["generation"] = (metadata_of(stored).get("generation") or 0) + 1
     return result
@@ -111,13 +120,6 @@ def _with(obj: Obj, key: str, value: object) -> Obj:
     return obj
 
 
-def _keep_servers_own(stored: Obj, result: Obj) -> None:
-    before, after = metadata_of(stored), result["metadata"]
-    for key in _SERVERS_OWN:
-        _with(after, key, before.get(key))
-    tidy_metadata(after)
-
-
 def _check_finalizers(resource: Resource, stored: Obj, result: Obj) -> None:
     if not is_terminating(stored):
         return
@@ -130,15 +132,6 @@ def _check_finalizers(resource: Resource, stored: Obj, result: Obj) -> None:
             f"found new finalizers []string{{{listed}}}"
         )
         problem = FieldProblem("metadata.finalizers", "FieldValueForbidden", message)
-        raise invalid(resource, name_of(stored), problem)
-
-
-def _check_fixed_parts(resource: Resource, stored: Obj, result: Obj) -> None:
-    if resource == kinds.PODS:
-        check_pod_update(stored, result)
-    if resource == kinds.NODECLAIMS and stored.get("spec") != result.get("spec"):
-        # A rule of Karpenter's CRD.
-        problem = FieldProblem("spec", "FieldValueInvalid", "Invalid value: spec is immutable")
         raise invalid(resource, name_of(stored), problem)
 
 

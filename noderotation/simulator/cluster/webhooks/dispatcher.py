@@ -65,7 +65,10 @@ class Dispatcher:
                 if webhook.ignores_failures:
                     _log.warning("failing open: %s", failed)
                 else:
-                    refusals.append(_internal(failed))
+                    told = f"Internal error occurred: {failed}"
+                    refusals.append(
+                        ApiError(HTTPStatus.INTERNAL_SERVER_ERROR, "InternalError", told)
+                    )
                 continue
             except ApiError as error:
                 refusals.append(error)
@@ -109,8 +112,3 @@ class Dispatcher:
         if found is None:
             found = self._transports[url] = self.dial(url, webhook.timeout, "")
         return found
-
-
-def _internal(message: str) -> ApiError:
-    told = f"Internal error occurred: {message}"
-    return ApiError(HTTPStatus.INTERNAL_SERVER_ERROR, "InternalError", told)

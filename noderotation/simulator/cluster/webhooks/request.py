@@ -36,7 +36,15 @@ def manager_of(field_manager: str, user_agent: str) -> str:
 
 def with_managed_fields(obj: Obj, manager: str, subresource: str, now: datetime) -> Obj:
     """Return a new object with the entry of its writer; one that sets nothing gets none."""
-    fields = _fields_of(obj)
+    metadata = {
+        f"f:{key}": _set(value)
+        for key, value in sorted(metadata_of(obj).items())
+        if key not in _NOT_MANAGED_OF_METADATA
+    }
+    others = {
+        f"f:{key}": _set(value) for key, value in sorted(obj.items()) if key not in _NOT_MANAGED
+    }
+    fields = {"f:metadata": metadata, **others} if metadata else others
     if not fields:
         return obj
     entry = {
@@ -49,18 +57,6 @@ def with_managed_fields(obj: Obj, manager: str, subresource: str, now: datetime)
         "subresource": subresource,
     }
     return obj | {"metadata": metadata_of(obj) | {"managedFields": [entry]}}
-
-
-def _fields_of(obj: Obj) -> Obj:
-    metadata = {
-        f"f:{key}": _set(value)
-        for key, value in sorted(metadata_of(obj).items())
-        if key not in _NOT_MANAGED_OF_METADATA
-    }
-    others = {
-        f"f:{key}": _set(value) for key, value in sorted(obj.items()) if key not in _NOT_MANAGED
-    }
-    return {**({"f:metadata": metadata} if metadata else {}), **others}
 
 
 def _set(value: object) -> Obj:

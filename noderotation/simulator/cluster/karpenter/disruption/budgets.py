@@ -48,14 +48,18 @@ def allowed(pool: Obj, nodes: int, reason: str, now: datetime) -> int:
     """Return how many of a pool's nodes may be disrupted at once: its strictest budget says."""
     if _has_invalid_schedule(pool):
         return 0
-    return min(
-        (
-            _allowed_by(budget, nodes, now)
-            for budget in _budgets(pool)
-            if budget.get("reasons") is None or reason in budget["reasons"]
-        ),
-        default=UNBOUNDED,
-    )
+    limits = []
+    for budget in _budgets(pool):
+        # A budget without reasons applies to every reason.
+        if budget.get("reasons") is not None and reason not in budget["reasons"]:
+            continue
+        if not _is_active(budget, now):
+            limits.append(UNBOUNDED)
+            continue
+        text = str(budget.get("nodes", "10%"))
+        # Rounded up, so that small pools aren't blocked for ever.
+        limits.append(scaled(text if text.endswith("%") else int(text), nodes, round_up=True))
+    return min(limits, default=UNBOUNDED)
 
 
 def next_change(pool: Obj, now: datetime) -> datetime | None:
@@ -87,14 +91,6 @@ def _has_invalid_schedule(pool: Obj) -> bool:
     except ValueError:
         return True
     return False
-
-
-def _allowed_by(budget: Obj, nodes: int, now: datetime) -> int:
-    if not _is_active(budget, now):
-        return UNBOUNDED
-    text = str(budget.get("nodes", "10%"))
-    # Rounded up, so that small pools aren't blocked for ever.
-    return scaled(text if text.endswith("%") else int(text), nodes, round_up=True)
 
 
 def _is_active(budget: Obj, now: datetime) -> bool:

@@ -15,7 +15,6 @@ from noderotation.simulator.cluster.karpenter.context import Context
 from noderotation.simulator.cluster.karpenter.instancetypes import InstanceType
 from noderotation.simulator.cluster.karpenter.nodepool.template import is_static, spec_of
 from noderotation.simulator.cluster.karpenter.pods import (
-    BudgetLimits,
     eviction_cost,
     is_disruptable,
     is_reschedulable,
@@ -91,24 +90,27 @@ def candidates(
     """
     pools = {name_of(pool): pool for pool in context.pools()}
     limits = plans.limits()
-    found = [
-        Candidate(
-            machine,
-            machine.claim,
-            pools[machine.pool],
-            context.catalogue.find(machine.labels.get(names.INSTANCE_TYPE, "")),
-            tuple(pod for pod in machine.pods if is_reschedulable(pod)),
+    found = []
+    for machine in context.view().machines:
+        claim = machine.claim
+        if claim is None or machine.pool not in pools or machine.provider_id in busy:
+            continue
+        if machine.node is None or not machine.is_initialized or machine.is_leaving:
+            continue
+        # A plan counts on this machine for Pods that are still pending.
+        if context.is_nominated(machine.provider_id):
+            continue
+        if machine.annotations.get(names.DO_NOT_DISRUPT) == "true":
+            continue
+        lets_pods_go = all(
+            is_disruptable(pod, now) and limits.may_be_evicted(pod, now) for pod in machine.pods
         )
-        for machine in context.view().machines
-        if machine.claim is not None
-        and machine.pool in pools
-        and machine.provider_id not in busy
-        and _is_free(context, machine)
-        and (
-            _lets_pods_go(machine, limits, now)
-            or (forceful and spec_of(machine.claim).get("terminationGracePeriod") is not None)
-        )
-    ]
+        is_forced = forceful and spec_of(claim).get("terminationGracePeriod") is not None
+        if not lets_pods_go and not is_forced:
+            continue
+        instance = context.catalogue.find(machine.labels.get(names.INSTANCE_TYPE, ""))
+        moving = tuple(pod for pod in machine.pods if is_reschedulable(pod))
+        found.append(Candidate(machine, claim, pools[machine.pool], instance, moving))
     return sorted(found, key=lambda one: (-one.price / one.cost, one.provider_id))
 
 
@@ -121,17 +123,3 @@ def within_budgets(found: Iterable[Candidate], allowed: dict[str, int]) -> list[
             left[one.pool_name] -= 1
             chosen.append(one)
     return chosen
-
-
-def _is_free(context: Context, machine: Machine) -> bool:
-    return (
-        machine.node is not None
-        and machine.is_initialized
-        and not machine.is_leaving
-        and not context.is_nominated(machine.provider_id)
-        and machine.annotations.get(names.DO_NOT_DISRUPT) != "true"
-    )
-
-
-def _lets_pods_go(machine: Machine, limits: BudgetLimits, now: datetime) -> bool:
-    return all(is_disruptable(pod, now) and limits.may_be_evicted(pod, now) for pod in machine.pods)

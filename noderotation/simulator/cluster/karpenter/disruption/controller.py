@@ -79,7 +79,10 @@ class Disruption(Reconciler):
             return
         if not self.has_ticked(PERIOD):
             return
-        self._release_forgotten()
+        # Take the marks of disruption off machines that no command knows (any more).
+        for claim in self.context.view().claims:
+            if self._is_forgotten(claim):
+                release(self.context, self.context.view().node_of(claim), claim)
         if not self.context.view().is_complete:
             self._go_on_at(now + A_MOMENT)
         elif self._decide(now):
@@ -87,7 +90,13 @@ class Disruption(Reconciler):
         else:
             changes = (next_change(pool, now) for pool in self.context.pools())
             self._budgets_change = min(filter(None, changes), default=None)
-            self.wake_at_next(now, self._later())
+            # At these times the answer may change although nothing is written.
+            later = [
+                *self.context.memory.nominated.values(),
+                self._budgets_change,
+                *(protected_until(pod) for pod in self.context.view().pods),
+            ]
+            self.wake_at_next(now, later)
 
     def _go_on_at(self, moment: datetime) -> None:
         """Look again out of turn: after a command at once, while an instance is launched soon."""
@@ -203,20 +212,6 @@ class Disruption(Reconciler):
 
     def _left(self, reason: str, now: datetime) -> dict[str, int]:
         return allowances(self.context.pools(), self.context.view().machines, reason, now)
-
-    def _later(self) -> list[datetime | None]:
-        """Return when an answer may change although nothing is written."""
-        return [
-            *self.context.memory.nominated.values(),
-            self._budgets_change,
-            *(protected_until(pod) for pod in self.context.view().pods),
-        ]
-
-    def _release_forgotten(self) -> None:
-        """Take the marks of disruption off machines that no command knows (any more)."""
-        for claim in self.context.view().claims:
-            if self._is_forgotten(claim):
-                release(self.context, self.context.view().node_of(claim), claim)
 
     def _is_forgotten(self, claim: Obj) -> bool:
         machine = self.context.view().machine_of(claim)

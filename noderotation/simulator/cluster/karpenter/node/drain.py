@@ -41,18 +41,27 @@ class DrainStep:
 def drain_step(pods: Iterable[Obj], now: datetime, deadline: datetime | None) -> DrainStep:
     """Return the next step of a drain; ``deadline`` is when the Node goes in any case."""
     waiting = [pod for pod in pods if holds_up_drain(pod, now)]
-    group = _first_group(waiting)
-    return DrainStep(
-        waiting=waiting,
-        evict=[pod for pod in group if is_evictable(pod, now)],
-        delete=[] if deadline is None else _expiring(waiting, now, deadline),
-        look_again=[
-            moment
-            for pod in waiting
-            for moment in (_unstuck(pod), protected_until(pod), _last_call(pod, deadline))
-            if moment is not None
-        ],
-    )
+    evict = [pod for pod in _first_group(waiting) if is_evictable(pod, now)]
+    delete: list[tuple[Obj, int]] = []
+    look_again: list[datetime] = []
+    for pod in waiting:
+        ends = deleted_at(pod)
+        # A Pod that is stuck in Terminating stops blocking the drain.
+        if ends is not None:
+            look_again.append(ends + STUCK_AFTER + _A_SECOND)
+        if (protected := protected_until(pod)) is not None:
+            look_again.append(protected)
+        if deadline is None:
+            continue
+        # A Pod is deleted in time for its grace period to end by the deadline.
+        last_call = deadline - grace_of(pod)
+        if not is_terminating(pod):
+            look_again.append(last_call)
+        # A second delete helps only if the Pod would otherwise outlast the deadline.
+        if now >= last_call and (ends is None or ends > deadline):
+            seconds_left = max(int((deadline - now).total_seconds()), 1)
+            delete.append((pod, seconds_left))
+    return DrainStep(waiting=waiting, evict=evict, delete=delete, look_again=look_again)
 
 
 def _first_group(pods: Sequence[Obj]) -> list[Obj]:
@@ -61,28 +70,3 @@ def _first_group(pods: Sequence[Obj]) -> list[Obj]:
     for pod in pods:
         groups.setdefault((is_critical(pod), is_of_daemon_set(pod)), []).append(pod)
     return groups[min(groups)] if groups else []
-
-
-def _expiring(pods: Iterable[Obj], now: datetime, deadline: datetime) -> list[tuple[Obj, int]]:
-    left = max(int((deadline - now).total_seconds()), 1)
-    return [
-        (pod, left)
-        for pod in pods
-        if now >= deadline - grace_of(pod) and _can_be_hastened(pod, deadline)
-    ]
-
-
-def _can_be_hastened(pod: Obj, deadline: datetime) -> bool:
-    ends = deleted_at(pod)
-    return ends is None or ends > deadline
-
-
-def _last_call(pod: Obj, deadline: datetime | None) -> datetime | None:
-    if deadline is None or is_terminating(pod):
-        return None
-    return deadline - grace_of(pod)
-
-
-def _unstuck(pod: Obj) -> datetime | None:
-    ends = deleted_at(pod)
-    return None if ends is None else ends + STUCK_AFTER + _A_SECOND

@@ -58,7 +58,9 @@ class NodeTermination(Reconciler):
             self.modify(NODES, node, drop_finalizer)
             return
         self.modify(NODES, node, _mark_disrupted)
-        step = drain_step(self.context.view().pods_on(node), now, _deadline(claim))
+        ends = annotations_of(claim or {}).get(names.TERMINATION_TIME)
+        deadline = None if ends is None else datetime.fromisoformat(ends)
+        step = drain_step(self.context.view().pods_on(node), now, deadline)
         self._decide_and_apply(step, now)
         if claim is None:
             if not step.waiting:
@@ -97,11 +99,6 @@ def drop_finalizer(obj: Obj) -> None:
     """Let an object go, in place."""
     finalizers: list[str] = metadata_of(obj).get("finalizers") or []
     obj["metadata"]["finalizers"] = [one for one in finalizers if one != names.FINALIZER]
-
-
-def _deadline(claim: Obj | None) -> datetime | None:
-    text = annotations_of(claim or {}).get(names.TERMINATION_TIME)
-    return None if text is None else datetime.fromisoformat(text)
 
 
 def _mark_disrupted(node: Obj) -> None:

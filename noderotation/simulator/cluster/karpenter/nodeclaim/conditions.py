@@ -66,9 +66,18 @@ class ClaimConditions(Reconciler):
                 conditions.set_true(names.CONSISTENT)
             if pool is None or not provider_id_of_claim(conditions.obj):
                 return
-            _note_drift(conditions, drift_of(pool, claim, current_image(self.store, claim)))
-            if not is_static(pool):
-                _note_consolidatable(conditions, settles_at(pool, claim), now)
+            if reason := drift_of(pool, claim, current_image(self.store, claim)):
+                conditions.set_true(names.DRIFTED, reason, reason)
+            else:
+                conditions.clear(names.DRIFTED)
+            # Karpenter doesn't consolidate a static NodePool.
+            if is_static(pool):
+                return
+            settles = settles_at(pool, claim)
+            if settles is None or now < settles:
+                conditions.clear(names.CONSOLIDATABLE)
+            else:
+                conditions.set_true(names.CONSOLIDATABLE)
 
         if provider_id_of_claim(claim):
             self.context.set_conditions(claim, note)
@@ -153,17 +162,3 @@ def drift_of(pool: Obj, claim: Obj, image: str) -> str:
     if image and claim["status"].get("imageID") != image:
         return "ImageDrifted"
     return theirs.get(PROVIDER_DRIFT, "")
-
-
-def _note_drift(conditions: Conditions, reason: str) -> None:
-    if reason:
-        conditions.set_true(names.DRIFTED, reason, reason)
-    else:
-        conditions.clear(names.DRIFTED)
-
-
-def _note_consolidatable(conditions: Conditions, settles: datetime | None, now: datetime) -> None:
-    if settles is None or now < settles:
-        conditions.clear(names.CONSOLIDATABLE)
-    else:
-        conditions.set_true(names.CONSOLIDATABLE)

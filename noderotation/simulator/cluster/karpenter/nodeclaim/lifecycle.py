@@ -57,18 +57,16 @@ class Lifecycle(Reconciler):
     @override
     def reconcile(self, now: datetime) -> None:
         for claim in self.context.view().claims:
-            if is_managed_claim(claim) and not is_terminating(claim):
-                self._advance(claim, now)
-
-    def _advance(self, claim: Obj, now: datetime) -> None:
-        if not has_finalizer(claim):
-            self.modify(NODECLAIMS, claim, _add_finalizer)
-        elif not is_true(claim, names.LAUNCHED):
-            self._launch(claim)
-        elif not is_true(claim, names.REGISTERED):
-            self._register(claim, now)
-        elif not is_true(claim, names.INITIALIZED):
-            self._initialize(claim)
+            if not is_managed_claim(claim) or is_terminating(claim):
+                continue
+            if not has_finalizer(claim):
+                self.modify(NODECLAIMS, claim, _add_finalizer)
+            elif not is_true(claim, names.LAUNCHED):
+                self._launch(claim)
+            elif not is_true(claim, names.REGISTERED):
+                self._register(claim, now)
+            elif not is_true(claim, names.INITIALIZED):
+                self._initialize(claim)
 
     def _launch(self, claim: Obj) -> None:
         if not self.has_taken(uid_of(claim), self.context.pace.launch):
@@ -103,7 +101,11 @@ class Lifecycle(Reconciler):
     def _register(self, claim: Obj, now: datetime) -> None:
         node = self.context.view().node_of(claim)
         if node is None:
-            self._give_up_in_time(claim, now)
+            # Karpenter gives up on an instance whose Node doesn't appear in time.
+            since = changed_at(claim, names.REGISTERED) or now
+            if self.is_due(since + REGISTRATION_TIMEOUT):
+                self._registrations.record(claim, succeeded=False)
+                self.delete(NODECLAIMS, claim)
             return
         self.modify(NODES, node, lambda obj: _sync(claim, obj))
 
@@ -113,12 +115,6 @@ class Lifecycle(Reconciler):
 
         self.context.set_conditions(claim, record)
         self._registrations.record(claim, succeeded=True)
-
-    def _give_up_in_time(self, claim: Obj, now: datetime) -> None:
-        since = changed_at(claim, names.REGISTERED) or now
-        if self.is_due(since + REGISTRATION_TIMEOUT):
-            self._registrations.record(claim, succeeded=False)
-            self.delete(NODECLAIMS, claim)
 
     def _initialize(self, claim: Obj) -> None:
         node = self.context.view().node_of(claim)

@@ -29,7 +29,11 @@ class RegistrationHealth:
     def record(self, claim: Obj, *, succeeded: bool) -> None:
         """Count an outcome of a NodeClaim's registration and tell it on its NodePool."""
         pool = self._context.store.find(NODEPOOLS, "", labels_of(claim).get(names.POOL, ""))
-        if pool is None or not _owns(pool, claim):
+        if pool is None:
+            return
+        # A NodeClaim of an earlier NodePool with the same name doesn't count.
+        owners: list[Obj] = metadata_of(claim).get("ownerReferences") or []
+        if not any(owner.get("uid") == uid_of(pool) for owner in owners):
             return
         outcomes = self._outcomes.setdefault(uid_of(pool), deque(maxlen=_REMEMBERED))
         outcomes.append(succeeded)
@@ -46,8 +50,3 @@ class RegistrationHealth:
                 conditions.set_false(HEALTHY, "RegistrationFailed", "Failed to register node")
 
         self._context.store.modify(NODEPOOLS, "", name_of(pool), tell, "status")
-
-
-def _owns(pool: Obj, claim: Obj) -> bool:
-    owners: list[Obj] = metadata_of(claim).get("ownerReferences") or []
-    return any(owner.get("uid") == uid_of(pool) for owner in owners)

@@ -49,9 +49,16 @@ class StaticPools(Reconciler):
 
     def _keep(self, pool: Obj, now: datetime) -> None:
         claims = self.context.view().claims_of(name_of(pool))
-        leaving = [claim for claim in claims if self._is_leaving(claim)]
-        pending = [claim for claim in leaving if self._is_pending_disruption(claim)]
-        running = [claim for claim in claims if claim not in leaving]
+        running, pending = [], []
+        for claim in claims:
+            if is_terminating(claim):
+                continue
+            machine = self.context.view().machine_of(claim)
+            if machine is None or not machine.is_leaving:
+                running.append(claim)
+            elif provider_id_of_claim(claim) in self.context.memory.given_up:
+                # It only waits for its replacement.
+                pending.append(claim)
         wanted = int(spec_of(pool)["replicas"])
         if len(running) > wanted:
             running.sort(key=lambda claim: self._worth(claim, now))
@@ -66,15 +73,6 @@ class StaticPools(Reconciler):
             for number in range(missing):
                 template = self._plans.template(pool)
                 self._plans.create(static_plan(template, f"static-{number}"))
-
-    def _is_leaving(self, claim: Obj) -> bool:
-        machine = self.context.view().machine_of(claim)
-        return is_terminating(claim) or (machine is not None and machine.is_leaving)
-
-    def _is_pending_disruption(self, claim: Obj) -> bool:
-        """Tell whether it only waits for its replacement."""
-        given_up = provider_id_of_claim(claim) in self.context.memory.given_up
-        return given_up and not is_terminating(claim)
 
     def _worth(self, claim: Obj, now: datetime) -> tuple[bool, bool, bool, float, str]:
         """Return a key that sorts first the NodeClaims that can best be spared."""

@@ -44,8 +44,9 @@ class PoolStatus(Reconciler):
     def _judge(self, pool: Obj, now: datetime) -> None:
         conditions = Conditions(pool, OF_POOLS, now)
         conditions.begin()
-        wrong = _problem(pool)
-        if wrong:
+        requirements: list[Obj] = template_of(pool).get("requirements") or []
+        if any(item.get("key") == names.POOL for item in requirements):
+            wrong = f'invalid key: "{names.POOL}" in requirements, restricted'
             conditions.set_false("ValidationSucceeded", "NodePoolValidationFailed", wrong)
         else:
             conditions.set_true("ValidationSucceeded")
@@ -112,13 +113,6 @@ def _complete(pool: Obj) -> None:
         names.HASH: hash_of(pool),
         names.HASH_VERSION: names.HASH_IS_V3,
     }
-
-
-def _problem(pool: Obj) -> str:
-    requirements: list[Obj] = template_of(pool).get("requirements") or []
-    if any(item.get("key") == names.POOL for item in requirements):
-        return f'invalid key: "{names.POOL}" in requirements, restricted'
-    return ""
 
 
 def _judge_class(conditions: Conditions, node_class: Obj | None) -> None:

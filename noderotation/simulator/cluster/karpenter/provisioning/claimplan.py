@@ -126,7 +126,11 @@ class ClaimPlan:
         claim["spec"]["resources"] = {}
         if not is_static(pool):
             claim["metadata"]["annotations"][names.MIN_VALUES_RELAXED] = "false"
-            claim["spec"]["resources"] = {"requests": resource_list(self._requests())}
+            # It requests what the Pods ask for, with the least that DaemonSets take.
+            kinds = {offer.instance.name for offer in self.offers}
+            least = least_common(self.template.overhead[kind] for kind in sorted(kinds))
+            requests = total_of([*(requests_of(pod) for pod in self.pods), least])
+            claim["spec"]["resources"] = {"requests": resource_list(requests)}
         return claim
 
     def _place(self, offer: Offer) -> Place:
@@ -136,12 +140,6 @@ class ClaimPlan:
             self.template.taints,
             self.template.room[offer.instance.name],
         )
-
-    def _requests(self) -> Amounts:
-        """Return what the Pods ask for, with the least that DaemonSets take."""
-        kinds = {offer.instance.name for offer in self.offers}
-        least = least_common(self.template.overhead[kind] for kind in sorted(kinds))
-        return total_of([*(requests_of(pod) for pod in self.pods), least])
 
     def _requirements(self, labels: Mapping[str, str]) -> list[Obj]:
         """Return the requirements: the pool's, narrowed; the labels; what the Pods settled."""

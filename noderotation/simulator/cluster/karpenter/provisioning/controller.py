@@ -37,9 +37,14 @@ class Batch:
         self._asked = {uid: seen for uid, seen in self._asked.items() if uid in known}
         for uid, version in known.items():
             seen = self._asked.get(uid)
-            if seen is None or seen[0] != version or seen[1] + ASK_AGAIN <= now:
-                self._asked[uid] = (version, now)
-                self._trigger(uid, now)
+            if seen is not None and seen[0] == version and now < seen[1] + ASK_AGAIN:
+                continue
+            self._asked[uid] = (version, now)
+            # Only a new member keeps the batch open for longer.
+            if uid not in self._members:
+                self._members.add(uid)
+                self._begun = self._begun or now
+                self._idle_at = now + IDLE
 
     def due(self) -> datetime | None:
         """Return when the plan is to be made, None while nothing has asked."""
@@ -56,13 +61,6 @@ class Batch:
         """Return when the first of them asks again."""
         return min((seen[1] + ASK_AGAIN for seen in self._asked.values()), default=None)
 
-    def _trigger(self, uid: str, now: datetime) -> None:
-        if uid in self._members:
-            return
-        self._members.add(uid)
-        self._begun = self._begun or now
-        self._idle_at = now + IDLE
-
 
 class Provisioning(Reconciler):
     """Makes a plan for each batch and creates the NodeClaims of it."""
@@ -78,7 +76,9 @@ class Provisioning(Reconciler):
 
     @override
     def reconcile(self, now: datetime) -> None:
-        self._batch.hear(self._asking(), now)
+        pods = [pod for pod in self.context.view().pods if is_provisionable(pod)]
+        nodes = [n for n in self.store.all(NODES) if names.has_taint(n, names.DISRUPTED)]
+        self._batch.hear([*pods, *nodes], now)
         due = self._batch.due()
         if due is not None and due <= now:
             self._batch.close()
@@ -87,11 +87,6 @@ class Provisioning(Reconciler):
             if self.context.view().is_complete:
                 self._plan()
         self.wake_at_next(now, [self._batch.due(), self._batch.asks_again()])
-
-    def _asking(self) -> list[Obj]:
-        pods = [pod for pod in self.context.view().pods if is_provisionable(pod)]
-        nodes = [n for n in self.store.all(NODES) if names.has_taint(n, names.DISRUPTED)]
-        return [*pods, *nodes]
 
     def _plan(self) -> None:
         if self._idle is not None and self._idle[0] == self.store.revision:

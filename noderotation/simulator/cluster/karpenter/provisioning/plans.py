@@ -139,7 +139,11 @@ class Plans:
     def create(self, plan: ClaimPlan) -> str | None:
         """Create a planned NodeClaim and return its name; None when its pool is gone or full."""
         pool = self._context.store.find(NODEPOOLS, "", plan.template.name)
-        if pool is None or self._is_exceeded(pool):
+        if pool is None:
+            return None
+        limits = amounts_of(spec_of(pool).get("limits"))
+        used = self._context.view().resources_of(name_of(pool))
+        if any(used.get(name, 0) > amount for name, amount in limits.items()):
             return None
         claim = plan.claim()
         rng = self._context.rng
@@ -152,11 +156,6 @@ class Plans:
                 if not error.is_already_exists:
                     raise
         return None
-
-    def _is_exceeded(self, pool: Obj) -> bool:
-        limits = amounts_of(spec_of(pool).get("limits"))
-        used = self._context.view().resources_of(name_of(pool))
-        return any(used.get(name, 0) > amount for name, amount in limits.items())
 
     def _is_closed(self, moving: Iterable[Obj]) -> Callable[[Machine, Obj], bool]:
         """Return the rule that keeps Pods that needn't move away from machines that are still settling."""
