@@ -101,7 +101,8 @@ def _measure_replacement(
             figures.replacement_seconds = change.at - (first_drain or change.at)
         elif _starts_a_drain(moment):
             first_drain = first_drain or change.at
-            figures.drained_in_window += _is_in_a_window(change, windows)
+            at = schedule.BEGIN + timedelta(seconds=change.at)
+            figures.drained_in_window += any(window.start <= at < window.end for window in windows)
             if not _have_pods_moved(world, change.object):
                 figures.drained_without_replacement += not _has_replacement(world, change.object)
     figures.nodes_created = len(created)
@@ -109,9 +110,12 @@ def _measure_replacement(
 
 def _measure_bad_image(moments: Iterator[Moment], figures: Figures) -> None:
     for moment in moments:
-        # The successor that a returned Pod leaves behind is empty, so its deletion is no drain.
-        if _starts_a_drain(moment) and not _is_empty_bad_node(moment.world, moment.change.object):
-            figures.bad_image_drains += 1
+        if _starts_a_drain(moment):
+            claim = moment.change.object
+            is_bad = claim.get("status", {}).get("imageID") == manifests.BAD_IMAGE
+            # The successor that a returned Pod leaves behind is empty, so its deletion is no drain.
+            if not (is_bad and _is_empty(moment.world, claim)):
+                figures.bad_image_drains += 1
         unavailable = sum(lacking for _, lacking in shop_workloads(moment.world))
         figures.bad_image_unavailable_pods = max(figures.bad_image_unavailable_pods, unavailable)
 
@@ -123,17 +127,8 @@ def _starts_a_drain(moment: Moment) -> bool:
     )
 
 
-def _is_in_a_window(change: Change, windows: Sequence[schedule.Window]) -> bool:
-    at = schedule.BEGIN + timedelta(seconds=change.at)
-    return any(window.start <= at < window.end for window in windows)
-
-
 def _is_empty(world: World, claim: Object) -> bool:
     return all(pod["spec"].get("nodeName") != node_of(claim) for pod in shop_pods(world))
-
-
-def _is_empty_bad_node(world: World, claim: Object) -> bool:
-    return claim.get("status", {}).get("imageID") == manifests.BAD_IMAGE and _is_empty(world, claim)
 
 
 def _have_pods_moved(world: World, claim: Object) -> bool:

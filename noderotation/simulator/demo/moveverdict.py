@@ -56,18 +56,13 @@ def move_outcome(case: Case) -> MoveOutcome:
     outcome = MoveOutcome()
     for moment in case.moments():
         at = schedule.BEGIN + timedelta(seconds=moment.change.at)
-        if schedule.IMAGE_WINDOW.start <= at:
-            _note_event(moment, outcome)
+        if schedule.IMAGE_WINDOW.start <= at and moment.change.kind == "Event":
+            event = moment.change.object
+            outcome.events.setdefault(event.get("reason", ""), event.get("message", ""))
         if schedule.IMAGE_WINDOW.start <= at < schedule.IMAGE_ROLLBACK:
             _note_change(moment, outcome)
             _note_health(moment, outcome)
     return outcome
-
-
-def _note_event(moment: Moment, outcome: MoveOutcome) -> None:
-    if moment.change.kind == "Event":
-        event = moment.change.object
-        outcome.events.setdefault(event.get("reason", ""), event.get("message", ""))
 
 
 def _note_change(moment: Moment, outcome: MoveOutcome) -> None:

@@ -16,7 +16,7 @@ from hooks.rotation.model.durations import format_human_duration
 from noderotation.simulator.demo.baseline import DEFAULT_BUDGET
 from noderotation.simulator.demo.columns import fit
 from noderotation.simulator.demo.comparison import Comparison, Figures
-from noderotation.simulator.demo.report import Report, RotationReport
+from noderotation.simulator.demo.report import Report
 from noderotation.simulator.demo.wrapping import text_width, wrapped
 
 MOST_OF_A_KIND: Final = 3
@@ -106,13 +106,9 @@ def _rotations(end: Report, width: int) -> Table:
             Text(rotation.successor or "none"),
             *(Text(_span(span)) for span in (rotation.surge, rotation.drain, rotation.total)),
             Text(f"{rotation.start:%a %H:%M}"),
-            Text(_hours(rotation)),
+            Text("none" if rotation.window is None else rotation.window.hours),
         )
     return fit(table, width, _NEEDS)
-
-
-def _hours(rotation: RotationReport) -> str:
-    return "none" if rotation.window is None else rotation.window.hours
 
 
 def _span(span: timedelta | None) -> str:

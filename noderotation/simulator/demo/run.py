@@ -110,7 +110,11 @@ class Demo:
             self._cluster.at(schedule.INSTALLED, self._install)
             end = self._play()
             if end.verdict.is_pass:
-                end = replace(end, comparison=self._compare())
+                self._watch(WATCH_BASELINE)
+                windows = self._windows
+                alone = run_karpenter_alone(self._seed)
+                comparison = Comparison(measure(self._history, windows), measure(alone, windows))
+                end = replace(end, comparison=comparison)
         return Outcome(end, self.history, self.marks)
 
     def _play(self) -> Report:
@@ -132,11 +136,6 @@ class Demo:
             verdict = replace(verdict, violations=tuple(judge_way_back(case)))
         end = report(verdict, schedule.BEGIN, self._windows, self.history)
         return replace(end, move=move, has_faults=self._has_faults)
-
-    def _compare(self) -> Comparison:
-        self._watch(WATCH_BASELINE)
-        windows, alone = self._windows, run_karpenter_alone(self._seed)
-        return Comparison(measure(self._history, windows), measure(alone, windows))
 
     def _watch(self, headline: str) -> None:
         self._progress.headline = headline

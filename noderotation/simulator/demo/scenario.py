@@ -98,22 +98,19 @@ class Scenario:
         turn = self._turns.index(claim) + 1
         state = annotations_of(event.obj).get(names.STATE)
         if state == names.DRAINING and turn in {LOST, FALTERING, CLOSED} and self._is_first(turn):
-            self._between_the_two_writes(turn, claim)
+            # These faults come after the NodeClaim is marked as draining, and before it is deleted.
+            if turn == LOST:
+                self._faults.lose_placeholder(claim)
+            elif turn == FALTERING:
+                self._faults.silence_host(claim)
+            else:
+                self._faults.cordon_host(claim)
         elif turn == HOSTED and is_true(event.obj, "Drained") and self._is_first(HOSTED):
             self._later(event.at, self._cordon_host)
         if turn == BLOCKED and is_terminating(event.obj) and self._is_first(BLOCKED):
             # A PDB that blocks before the delete would make noderotation skip the node instead.
             self._faults.block(claim)
             self._later(event.at + BLOCKADE, self._faults.unblock)
-
-    def _between_the_two_writes(self, turn: int, claim: str) -> None:
-        """Inject a fault after the NodeClaim is marked as draining, and before it is deleted."""
-        if turn == LOST:
-            self._faults.lose_placeholder(claim)
-        elif turn == FALTERING:
-            self._faults.silence_host(claim)
-        else:
-            self._faults.cordon_host(claim)
 
     def _on_new_node(self, event: StoreEvent) -> None:
         """Protect the new node, which will be the successor, before noderotation protects it."""

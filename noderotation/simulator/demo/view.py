@@ -3,7 +3,7 @@
 The live view fits into 80 columns and 24 rows. :mod:`.reportview` prints the closing summary.
 """
 
-from datetime import datetime, timedelta
+from datetime import timedelta
 from time import monotonic
 from typing import Final, Self, override
 
@@ -134,7 +134,7 @@ def _head(progress: Progress) -> RenderableType:
     doing = Text(f"Rotating node {rows}" if rows else progress.activity or _idle(progress))
     replaced = Text(f"{progress.replaced} of {len(progress.rows)} nodes rotated", style="bold")
     return Group(
-        _line_of(Text(_clock(progress.now) + " UTC", style="bold"), _window(progress)),
+        _line_of(Text(f"{progress.now:%a %Y-%m-%d %H:%M:%S} UTC", style="bold"), _window(progress)),
         _line_of(doing, replaced),
         *(_line_of(_service(service, ready)) for service, ready in progress.services.items()),
     )
@@ -177,7 +177,3 @@ def _idle(progress: Progress) -> str:
         if progress.open_window
         else "Waiting for a maintenance window"
     )
-
-
-def _clock(at: datetime) -> str:
-    return f"{at:%a %Y-%m-%d %H:%M:%S}"

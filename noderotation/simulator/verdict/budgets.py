@@ -111,14 +111,11 @@ def is_sent_away(moment: Moment) -> bool:
     change = moment.change
     if change.kind != "Pod" or moment.before is None or not is_ready(moment.before):
         return False
-    leaves = change.type == "DELETED" or is_leaving(change.object)
-    return leaves and not _is_driven_out(change.object)
-
-
-def _is_driven_out(pod: Object) -> bool:
-    """Return whether a NoExecute taint of its Node evicts the Pod. Such an eviction ignores PDBs."""
-    conditions = pod.get("status", {}).get("conditions") or ()
-    return any(
+    if change.type != "DELETED" and not is_leaving(change.object):
+        return False
+    # An eviction by a NoExecute taint of the Node ignores PDBs.
+    conditions = change.object.get("status", {}).get("conditions") or ()
+    return not any(
         one.get("type") == "DisruptionTarget" and one.get("reason") == "DeletionByTaintManager"
         for one in conditions
     )

@@ -61,7 +61,9 @@ def _attempts(changes: Iterable[Change], pool: str) -> Iterator[_Attempt]:
         change = moment.change
         for lane, attempt in running.items():
             attempt.writes += _is_write_of(moment, pool, lane, attempt.claim)
-            attempt.new_pods += change.kind == "Pod" and change.type == "ADDED" and _is_work(change)
+            # A placeholder Pod is no new work, because creating it again and again is a loop too.
+            if change.kind == "Pod" and change.type == "ADDED":
+                attempt.new_pods += not change.name.startswith("noderotation-")
         if (change.kind, change.name) == ("NodePool", pool):
             current = anchors(change.object)
             ended = [lane for lane, each in running.items() if current.get(lane) != each.claim]
@@ -69,11 +71,6 @@ def _attempts(changes: Iterable[Change], pool: str) -> Iterator[_Attempt]:
             for lane, claim in current.items():
                 running.setdefault(lane, _Attempt(claim))
     yield from running.values()
-
-
-def _is_work(pod: Change) -> bool:
-    # A placeholder Pod that is created again and again is a loop too.
-    return not pod.name.startswith("noderotation-")
 
 
 def _is_write_of(moment: Moment, pool: str, lane: int, claim: str) -> bool:

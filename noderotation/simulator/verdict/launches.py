@@ -7,7 +7,7 @@ deletes nodes harms no Pod, so no other check would notice it.
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 
-from noderotation.simulator.verdict.history import Change, Moment, Replay
+from noderotation.simulator.verdict.history import Change, Replay
 from noderotation.simulator.verdict.queries import CLOSED, POOL_LABEL, anchors, label, of_pool
 
 _HOUR = 3600.0
@@ -44,12 +44,9 @@ def _launches(changes: Iterable[Change], pool: str) -> Iterator[tuple[Change, in
         change = moment.change
         if change.kind != "NodeClaim" or change.type != "ADDED":
             continue
-        if label(change.object, POOL_LABEL) == pool and _is_at_work(moment, pool):
+        if label(change.object, POOL_LABEL) != pool:
+            continue
+        # A rotation causes launches, and so does noderotation's taint, which keeps Pods off a Node.
+        is_rotating = bool(anchors(moment.world["NodePool"].get(("", pool))))
+        if is_rotating or any(label(node, CLOSED) for node in of_pool(moment.world, "Node", pool)):
             yield change, len(list(of_pool(moment.world, "NodeClaim", pool))) - 1
-
-
-def _is_at_work(moment: Moment, pool: str) -> bool:
-    """Return whether a rotation is in progress, or noderotation's taint keeps Pods off a Node."""
-    if anchors(moment.world["NodePool"].get(("", pool))):
-        return True
-    return any(label(node, CLOSED) for node in of_pool(moment.world, "Node", pool))

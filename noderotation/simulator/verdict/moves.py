@@ -116,7 +116,7 @@ def kept_after_a_return(case: Case) -> list[str]:
             returned.add(move.anchored.revision)
         if move.anchored.revision not in returned:
             continue
-        if _has_another_strategy(moment.world, case.pool):
+        if any(spec["strategy"] != "MoveFirst" for spec in specs_over(moment.world, case.pool)):
             given_up.add(move.anchored.revision)
         is_given_up = move.anchored.revision in given_up
         node = moment.world["Node"].get(("", move.node))
@@ -143,10 +143,6 @@ def _is_superseded(world: World, pool: str, claim: str) -> bool:
     returns = returns_of(world["NodePool"].get(("", pool)))
     own = [each for each in returns if each.get("claim") == claim]
     return bool(own) and all(each.get("superseded") for each in own)
-
-
-def _has_another_strategy(world: World, pool: str) -> bool:
-    return any(spec["strategy"] != "MoveFirst" for spec in specs_over(world, pool))
 
 
 def is_going_back(claim: Object | None) -> bool:

@@ -129,9 +129,22 @@ def _fit(world: World, pool: str) -> Iterator[str]:
     busy = _nodes_with_awaited_jobs(world, pool)
     for claim in of_pool(world, "NodeClaim", pool):
         node = None if node_of(claim) in busy else world["Node"].get(("", node_of(claim)))
-        if node is not None and not is_leaving(claim) and _may_go(claim, node):
-            name: str = claim["metadata"]["name"]
-            yield name
+        if node is None or is_leaving(claim) or not is_ready(node):
+            continue
+        conditions = claim.get("status", {}).get("conditions", ())
+        if any(one["type"] == "Ready" and one["status"] != "True" for one in conditions):
+            continue
+        # Karpenter is already removing the node.
+        taints = node.get("spec", {}).get("taints", ())
+        if any(taint["key"] == "karpenter.sh/disrupted" for taint in taints):
+            continue
+        if is_forbidden(node):
+            continue
+        # The node already takes part in a rotation.
+        if annotation(claim, STATE) is not None or annotation(node, SURGE_FOR) is not None:
+            continue
+        name: str = claim["metadata"]["name"]
+        yield name
 
 
 def _nodes_with_awaited_jobs(world: World, pool: str) -> set[str | None]:
@@ -146,12 +159,3 @@ def _nodes_with_awaited_jobs(world: World, pool: str) -> set[str | None]:
 
 def _runs_to_completion(pod: Object) -> bool:
     return pod.get("spec", {}).get("restartPolicy") in {"Never", "OnFailure"}
-
-
-def _may_go(claim: Object, node: Object) -> bool:
-    conditions = claim.get("status", {}).get("conditions", ())
-    unready = any(one["type"] == "Ready" and one["status"] != "True" for one in conditions)
-    taints = node.get("spec", {}).get("taints", ())
-    disrupted = any(taint["key"] == "karpenter.sh/disrupted" for taint in taints)
-    kept = unready or disrupted or is_forbidden(node) or annotation(claim, STATE) is not None
-    return is_ready(node) and not kept and annotation(node, SURGE_FOR) is None

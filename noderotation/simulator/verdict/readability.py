@@ -4,7 +4,7 @@ The checks can then trust their input. An invalid history is a violation, becaus
 """
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from pydantic import ValidationError
 
@@ -25,7 +25,16 @@ def readable(changes: Sequence[Change]) -> tuple[list[Change], list[str]]:
             understood.append(change)
         else:
             problems.append(f"a recorded change is invalid: {problem}")
-    return understood, [*problems, *_holes(understood)]
+    # Only an object that exists can change, and only one that does not exist can be added.
+    for moment in replay(understood):
+        change, was_there = moment.change, moment.before is not None
+        if (change.type == "ADDED") == was_there:
+            what = f"{change.kind} {change.name} is {change.type}"
+            known = "the object already existed" if was_there else "the object did not exist"
+            problems.append(
+                f"the history has a gap before revision {change.revision}: {what}, though {known}"
+            )
+    return understood, problems
 
 
 def _misshapen(change: Change) -> str | None:
@@ -46,13 +55,3 @@ def _misshapen(change: Change) -> str | None:
         where = "".join(f"{part}." for part in first["loc"]).rstrip(".") or "the object"
         return f"revision {revision}, {kind}: {where}: {first['msg']}"
     return None
-
-
-def _holes(changes: Sequence[Change]) -> Iterator[str]:
-    """Describe each change of an object that did not exist, and each addition of one that already did."""
-    for moment in replay(changes):
-        change, was_there = moment.change, moment.before is not None
-        if (change.type == "ADDED") == was_there:
-            what = f"{change.kind} {change.name} is {change.type}"
-            known = "the object already existed" if was_there else "the object did not exist"
-            yield f"the history has a gap before revision {change.revision}: {what}, though {known}"

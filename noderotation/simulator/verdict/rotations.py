@@ -99,7 +99,12 @@ def in_flight(found: Sequence[Rotation], revision: int) -> list[Rotation]:
 def _follow(rotation: Rotation, moment: Moment, pool: str) -> None:
     change, claim = moment.change, rotation.claim
     if change.kind == "NodeClaim" and change.name == claim:
-        _follow_claim(rotation, moment)
+        if rotation.moved is None and begins_a_move(moment):
+            rotation.moved = change
+        if rotation.deleted is None and is_leaving(change.object):
+            rotation.deleted = change
+        if change.type == "DELETED":
+            rotation.gone = change
     elif change.kind == "Node" and change.name == rotation.node and rotation.cordoned is None:
         rotation.cordoned = change if is_cordoned_for(change.object, claim) else None
     elif change.kind == "Pod" and rotation.placeholder is None:
@@ -122,16 +127,6 @@ def _follow_successor(rotation: Rotation, moment: Moment, pool: str) -> None:
         rotation.initialized = moment.change
     if rotation.deleted is None and up != rotation.host:
         rotation.held, rotation.host = (moment.change, up) if up else (None, "")
-
-
-def _follow_claim(rotation: Rotation, moment: Moment) -> None:
-    change = moment.change
-    if rotation.moved is None and begins_a_move(moment):
-        rotation.moved = change
-    if rotation.deleted is None and is_leaving(change.object):
-        rotation.deleted = change
-    if change.type == "DELETED":
-        rotation.gone = change
 
 
 @dataclass(frozen=True, slots=True)

@@ -64,7 +64,10 @@ def singletons_there(case: Case) -> list[str]:
     for moment in case.departures():
         world = moment.world
         for pod in filter(is_ready, pods_on(world, node_of(moment.change.object))):
-            if _is_singleton(world, owner_of(world, pod)) and _is_behind_a_service(world, pod):
+            if not _is_singleton(world, owner_of(world, pod)):
+                continue
+            slices = world["EndpointSlice"].values()
+            if any(key_of(pod) == key_of(one) for each in slices for one in ready_in(each)):
                 return []
     return ["no Pod on any of the deleted nodes was the only one of a Deployment, behind a Service"]
 
@@ -181,8 +184,3 @@ def _timeout(deployment: Object) -> timedelta:
 def _was_taken(world: World, pod: Object) -> bool:
     there = world["Pod"].get(key_of(pod))
     return there is None or is_leaving(there)
-
-
-def _is_behind_a_service(world: World, pod: Object) -> bool:
-    slices = world["EndpointSlice"].values()
-    return any(key_of(pod) == key_of(one) for each in slices for one in ready_in(each))

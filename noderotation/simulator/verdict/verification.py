@@ -120,8 +120,10 @@ def verification_ends(case: Case) -> list[str]:
             if now > max(since, policy_changed) + REMOVED_WITHIN:
                 found.append(f"{what} of {claim} was still there {now - since:.0f} s after its end")
                 del watched[claim]
-        if moment.change.kind == "RotationPolicy" and _changes_the_spec(moment):
-            policy_changed = now
+        if moment.change.kind == "RotationPolicy":
+            spec_before = (moment.before or {}).get("spec")
+            if moment.change.type == "DELETED" or spec_before != moment.change.object["spec"]:
+                policy_changed = now
         due = {}
         for claim, after in list(watched.items()):
             if remains := list(_remains(case, moment, after)):
@@ -129,11 +131,6 @@ def verification_ends(case: Case) -> list[str]:
             else:
                 del watched[claim]
     return found
-
-
-def _changes_the_spec(moment: Moment) -> bool:
-    change = moment.change
-    return change.type == "DELETED" or (moment.before or {}).get("spec") != change.object["spec"]
 
 
 def _remains(case: Case, moment: Moment, after: _Aftermath) -> Iterator[tuple[float, str]]:
