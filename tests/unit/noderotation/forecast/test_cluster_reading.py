@@ -46,6 +46,13 @@ from tests.support.sizes import sized
 SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", sized("1", soak="4"))))
 POOLS = ("api", "batch", "db", "web")
 ALL_DAY = "00:00-23:59"
+UNRELATED_AUTOSCALER: Object = {
+    "apiVersion": "autoscaling/v2",
+    "kind": "HorizontalPodAutoscaler",
+    "metadata": {"name": "other", "namespace": "other"},
+    "spec": {"scaleTargetRef": {"kind": "Deployment", "name": "other"}, "maxReplicas": 3},
+}
+"""A dump without any autoscaler does not show, as the cluster does, that a workload has none."""
 
 
 def workload(name: str, nodes: list[str], chance: Random) -> Iterator[Object]:
@@ -173,7 +180,7 @@ def random_cluster(seed: int) -> Iterator[Object]:
 def test_the_answers_match_those_for_a_full_dump(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    objects = [*random_cluster(seed), CONTROLLER]
+    objects = [*random_cluster(seed), CONTROLLER, UNRELATED_AUTOSCALER]
     # One list is always the cheapest for such a small cluster, so make narrow queries appear cheaper.
     monkeypatch.setattr(listing, "_NARROW_SHARE", (math.inf, math.inf, 3, 0.3)[seed % 4])
     expected = json.loads(run("status --output json", *objects).stdout)
