@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
-from types import MappingProxyType
 from typing import Final
 
 from hooks import names
@@ -180,7 +179,7 @@ def _parse_metadata(text: str) -> Mapping[str, str]:
             # Not a TypeError: only a ValueError is reported to the user as a bad setting.
             raise ValueError(f"must have a string in double quotes as the value of {key!r}")  # noqa: TRY004
         found[key] = value
-    return MappingProxyType(found)
+    return frozendict(found)
 
 
 def _split_pairs(text: str) -> list[tuple[str, object]]:

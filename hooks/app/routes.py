@@ -10,7 +10,6 @@ import operator
 import time
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
-from types import MappingProxyType
 from typing import Final, Protocol
 from uuid import uuid4
 
@@ -36,7 +35,7 @@ LISTENER_KEY: Final = "noderotation.listener"
 """The WSGI environ key for the host and port at which the server has accepted the connection."""
 REVIEW_TIMEOUT: Final = 3.0
 """The time limit, in seconds, for answering an admission request. The API server waits 5 seconds."""
-NO_REVIEWS: Mapping[str, Reviewer] = MappingProxyType({})
+NO_REVIEWS: Mapping[str, Reviewer] = frozendict()
 
 
 class Handler(Protocol):

@@ -8,7 +8,6 @@ module makes no API calls.
 import json
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
-from types import MappingProxyType
 from typing import Final
 
 from jsonpatch import JsonPatch, JsonPatchTestFailed, apply_patch
@@ -19,7 +18,7 @@ from hooks.rotation.state.node_marks import NodeChange
 
 MAX_PATCH_ATTEMPTS: Final = 4
 """How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
-NO_CHANGES: Mapping[str, str | None] = MappingProxyType({})
+NO_CHANGES: Mapping[str, str | None] = frozendict()
 
 
 def build_patch(

@@ -9,7 +9,6 @@ Recorded reviews are in tests/fixtures/recorded.
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
-from types import MappingProxyType
 from typing import Annotated, Any, Final, Literal, NotRequired, TypedDict
 
 from pydantic import Field
@@ -26,7 +25,7 @@ PODS: Final = "pods"
 EVICTION: Final = "eviction"
 CREATE: Final = "CREATE"
 MAX_UID_LENGTH: Final = 128
-MAX_FIELD_LENGTHS: Final[Mapping[str, int]] = MappingProxyType({"namespace": 63, "name": 253})
+MAX_FIELD_LENGTHS: Final[Mapping[str, int]] = frozendict({"namespace": 63, "name": 253})
 """The maximum length, in characters, of a namespace and of a Pod name.
 
 These are the limits of Kubernetes. The webhook must neither store a longer value nor send it back.

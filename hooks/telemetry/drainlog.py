@@ -7,7 +7,6 @@ it has logged, and does not repeat a line.
 
 from collections.abc import Hashable, Iterable, Mapping
 from datetime import timedelta
-from types import MappingProxyType
 from typing import Final
 
 from structlog import get_logger
@@ -19,10 +18,10 @@ from hooks.lru import LRUCache
 
 LOG_CACHE_SIZE: Final = 10_000
 """The maximum number of entries kept to suppress repeated lines. The least recently used is dropped."""
-EVICTION_LOG_EVENTS: Final[Mapping[Answer, str]] = MappingProxyType(
+EVICTION_LOG_EVENTS: Final[Mapping[Answer, str]] = frozendict(
     {Answer.ALLOW: "eviction allowed", Answer.DENY: "eviction denied"}
 )
-OUTCOME_LOG_EVENTS: Final[Mapping[Outcome, str]] = MappingProxyType(
+OUTCOME_LOG_EVENTS: Final[Mapping[Outcome, str]] = frozendict(
     {Outcome.COMPLETED: "rollout complete", Outcome.TIMEOUT: "rollout timed out"}
 )
 """The log event name for each outcome of a rollout. Other outcomes are logged as "tracking cleared"."""

@@ -12,7 +12,6 @@ import os
 import sys
 from contextlib import ExitStack, redirect_stdout, suppress
 from pathlib import Path
-from types import MappingProxyType
 from typing import Final, override
 
 import click
@@ -20,7 +19,7 @@ import click
 from noderotation.console import TOO_DEEP, InputError, print_text
 from noderotation.flags.connection import connection_flags
 
-COMMANDS: Final = MappingProxyType(
+COMMANDS: Final = frozendict(
     {
         "serve": "Run noderotation's server or its eviction webhook.",
         "demo": "Show a rotation on a simulated cluster, in about a minute.",

@@ -7,7 +7,6 @@ possible, a correction from :mod:`.suggestions`. Hook requests are machine-gener
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from types import MappingProxyType
 from typing import Any, Final
 
 from pydantic import ValidationError
@@ -32,7 +31,7 @@ _NAME_MESSAGE: Final = (
 )
 _LABEL_VALUE_REGEX: Final = re.compile(f"(?=.{{0,63}}$){LABEL_VALUE}")
 _ANY_STRING_REGEX: Final = re.compile(".*", re.DOTALL)
-_MESSAGE_TEMPLATES: Final[Mapping[str, str]] = MappingProxyType(
+_MESSAGE_TEMPLATES: Final[Mapping[str, str]] = frozendict(
     {
         "missing": REQUIRED_MESSAGE,
         "string_type": "must be a string",
@@ -54,7 +53,7 @@ _MESSAGE_TEMPLATES: Final[Mapping[str, str]] = MappingProxyType(
 noderotation's custom error types are not listed, because they carry their own message.
 """
 
-_SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
+_SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = frozendict(
     {
         "string_type": suggestions.string_hint,
         "bool_type": suggestions.unquoted_hint,
@@ -75,7 +74,7 @@ The messages for these error types also quote the invalid value.
 """
 
 _SELECTOR_EXAMPLE: Final = "{matchLabels: {team: shop}}"
-_EXAMPLES: Final[Mapping[str, str]] = MappingProxyType(
+_EXAMPLES: Final[Mapping[str, str]] = frozendict(
     {
         "nodePoolSelector": _SELECTOR_EXAMPLE,
         "successorNodePools": _SELECTOR_EXAMPLE,

@@ -9,7 +9,6 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import takewhile
-from types import MappingProxyType
 from typing import Any, Final
 
 from pydantic import ValidationError
@@ -46,7 +45,7 @@ _DURATION_FIELDS: Final = {
 
 The patterns are those of Karpenter's CRD, which accepts only a subset of Go durations.
 """
-_FIELDS: Final[Fields] = MappingProxyType(
+_FIELDS: Final[Fields] = frozendict(
     {
         "": frozenset({"apiVersion", "kind", "metadata", "spec", "status"}),
         "spec": frozenset({"disruption", "limits", "replicas", "template", "weight"}),

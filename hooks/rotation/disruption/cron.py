@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from datetime import UTC, date, datetime, time
 from functools import lru_cache
-from types import MappingProxyType
 from typing import Final, NamedTuple
 
 DAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
@@ -30,7 +29,7 @@ _FIELDS: Final = (
     ("day of the week", 0, 6, DAYS),
 )
 _ANY: Final = frozenset({"*", "?", "*/1", "?/1"})
-_SHORTHANDS: Final = MappingProxyType(
+_SHORTHANDS: Final = frozendict(
     {
         "@yearly": "0 0 1 1 *",
         "@annually": "0 0 1 1 *",

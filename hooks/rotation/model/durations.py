@@ -10,7 +10,6 @@ from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction
 from functools import lru_cache
-from types import MappingProxyType
 from typing import Final
 
 from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
@@ -21,7 +20,7 @@ _MAX_NANOSECONDS: Final = 2**63 - 1
 """The longest duration, about 292 years. Go stores a duration as a signed 64-bit count of nanoseconds."""
 
 _SECOND: Final = 10**9
-_GO_UNITS: Final[Mapping[str, int]] = MappingProxyType(
+_GO_UNITS: Final[Mapping[str, int]] = frozendict(
     {
         "ns": 1,
         "us": 10**3,
@@ -33,7 +32,7 @@ _GO_UNITS: Final[Mapping[str, int]] = MappingProxyType(
         "h": 3600 * _SECOND,
     },
 )
-_FLAG_UNITS: Final[Mapping[str, int]] = MappingProxyType({**_GO_UNITS, "d": 86_400 * _SECOND})
+_FLAG_UNITS: Final[Mapping[str, int]] = frozendict({**_GO_UNITS, "d": 86_400 * _SECOND})
 
 SECOND: Final = timedelta(seconds=1)
 MAX_CLOCK_SKEW: Final = timedelta(minutes=5)

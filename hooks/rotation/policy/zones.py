@@ -8,7 +8,6 @@ import re
 from datetime import UTC, datetime
 from functools import lru_cache
 from importlib.resources import files
-from types import MappingProxyType
 from typing import Final
 from zoneinfo import ZoneInfo
 
@@ -19,7 +18,7 @@ _PSEUDO_ZONES: Final = frozenset({"Factory"})
 """Names that tzdata lists but that are not real time zones. "Factory" means "not configured yet"."""
 
 _FIXED_OFFSET_ZONE: Final = re.compile("Etc/GMT[+-][1-9][0-9]?")
-_ZONE_SUGGESTIONS: Final = MappingProxyType(
+_ZONE_SUGGESTIONS: Final = frozendict(
     {
         "EST": "America/New_York",
         "MST": "America/Denver",

@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from types import MappingProxyType
 from typing import Final
 
 from rich.table import Table
@@ -14,11 +13,11 @@ from noderotation.simulator.demo.rows import UNDER_WAY, Row, State
 
 _LONGEST_STATE: Final = 28
 """The width of the column of states. It is fixed, so that no column moves when a state changes."""
-_NEEDS: Final = MappingProxyType({"zone": 80, "age": 80, "successor": 66, "expires": 54})
+_NEEDS: Final = frozendict({"zone": 80, "age": 80, "successor": 66, "expires": 54})
 """The terminal width from which each optional column is shown."""
 _HOUR: Final = timedelta(hours=1)
 _GONE: Final = frozenset({State.REPLACED, State.LOST})
-_STYLES: Final = MappingProxyType(
+_STYLES: Final = frozendict(
     {
         State.WAITING: "dim",
         State.KEPT: "yellow",

@@ -5,7 +5,6 @@ The summary of a pass contains the verdict and the comparison, and fits on a scr
 
 from collections.abc import Iterator
 from datetime import timedelta
-from types import MappingProxyType
 from typing import Final
 
 from rich.console import Console
@@ -21,7 +20,7 @@ from noderotation.simulator.demo.wrapping import text_width, wrapped
 
 MOST_OF_A_KIND: Final = 3
 """How many violations of one check are printed. The JSON output has all of them."""
-_NEEDS: Final = MappingProxyType({"window": 76, "provisioning": 64, "drain": 64, "started": 48})
+_NEEDS: Final = frozendict({"window": 76, "provisioning": 64, "drain": 64, "started": 48})
 """The terminal width from which each optional column is shown."""
 
 PASSED: Final = (

@@ -4,7 +4,6 @@ Other fields are not validated. The checks read the original objects, never what
 """
 
 from collections.abc import Mapping
-from types import MappingProxyType
 from typing import Annotated, Any, Literal, NotRequired, Required, TypedDict
 from zoneinfo import ZoneInfo
 
@@ -246,7 +245,7 @@ class _Policy(_Object):
     spec: _PolicySpec
 
 
-SCHEMAS: Mapping[str, TypeAdapter[Any]] = MappingProxyType(
+SCHEMAS: Mapping[str, TypeAdapter[Any]] = frozendict(
     {
         "Node": TypeAdapter(_Node),
         "Pod": TypeAdapter(_Pod),

@@ -2,7 +2,6 @@
 
 from collections.abc import Container, Iterable, Iterator, Sequence
 from datetime import datetime
-from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from hooks import names
@@ -49,7 +48,7 @@ GRACEFUL_DRAIN_TOO_SHORT: Final = "GracefulDrainTooShort"
 SINGLE_STATEFUL_POD: Final = "SingleStatefulPod"
 PDB_BLOCKS_RETURN: Final = "PDBBlocksReturn"
 DATABASE_PRIMARY: Final = "DatabasePrimary"
-EXPLANATIONS: Final = MappingProxyType(
+EXPLANATIONS: Final = frozendict(
     {
         Reason.NO_SUCCESSOR_POSSIBLE: (
             Meaning(

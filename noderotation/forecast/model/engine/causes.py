@@ -5,7 +5,6 @@ possible cause has a code, such as ``WindowsFull``.
 """
 
 from collections.abc import Sequence
-from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from hooks.rotation.checks.may_move.drain_blockers import join_first
@@ -31,7 +30,7 @@ NOT_READY: Final = "NodeNotReady"
 OVERDUE: Final = "Overdue"
 KARPENTER_ALONE: Final = "KarpenterAlone"
 
-EXPLANATIONS: Final = MappingProxyType(
+EXPLANATIONS: Final = frozendict(
     {
         WINDOWS_FULL: (
             "more nodes are due for rotation than fit into the maintenance windows",

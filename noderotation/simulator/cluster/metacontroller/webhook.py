@@ -10,7 +10,6 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from types import MappingProxyType
 from typing import Final, Protocol
 
 import urllib3
@@ -93,7 +92,7 @@ class HttpTransport:
         url: str,
         timeout: float,
         authorization: str,
-        headers: Mapping[str, str] = MappingProxyType(_HEADERS),
+        headers: Mapping[str, str] = frozendict(_HEADERS),
     ) -> None:
         """Call ``url`` within ``timeout`` seconds, with this Authorization header unless empty."""
         self._url = url

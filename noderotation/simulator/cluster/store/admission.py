@@ -8,7 +8,6 @@ every namespace exists.
 
 from collections.abc import Mapping
 from datetime import datetime
-from types import MappingProxyType
 from typing import Final
 
 from noderotation.simulator.cluster.apiclient import Resource
@@ -22,7 +21,7 @@ from noderotation.simulator.cluster.store.pods import admit_pod
 from noderotation.simulator.cluster.store.quota import check_quotas
 from noderotation.simulator.cluster.store.storage import Storage
 
-_FIRST_STATUS: Final[Mapping[str, Obj]] = MappingProxyType(
+_FIRST_STATUS: Final[Mapping[str, Obj]] = frozendict(
     {
         "namespaces": {"phase": "Active"},
         "services": {"loadBalancer": {}},

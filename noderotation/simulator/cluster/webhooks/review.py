@@ -9,7 +9,6 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from http import HTTPStatus
-from types import MappingProxyType
 from typing import Final
 
 from noderotation.simulator.cluster.objects import Obj
@@ -18,7 +17,7 @@ from noderotation.simulator.cluster.webhooks.request import AdmissionRequest
 
 KIND: Final = "AdmissionReview"
 VERSION: Final = "admission.k8s.io/v1"
-EVERYBODY: Final[Mapping[str, object]] = MappingProxyType(
+EVERYBODY: Final[Mapping[str, object]] = frozendict(
     {"username": "admin", "uid": "admin", "groups": ["system:masters", "system:authenticated"]}
 )
 """Who asks: nobody is told apart here, as in the recording."""
