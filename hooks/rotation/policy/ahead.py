@@ -19,14 +19,13 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import NEVER, add_clamped
-from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.backlog import Backlog, time_to_delete
+from hooks.rotation.policy.backlog import Backlog
 from hooks.rotation.policy.calendar import outside
 from hooks.rotation.policy.capacity import Demand, latest_starts
-from hooks.rotation.policy.due import is_due_without_drift, mode_for
-from hooks.rotation.policy.schedule import deadline, failure_pause
+from hooks.rotation.policy.due import is_due_without_drift
+from hooks.rotation.policy.schedule import failure_pause
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import Occurrence, OpenTime, merge_periods
 
@@ -124,15 +123,6 @@ def is_ahead(timetable: Timetable, claim: Claim, start: datetime) -> bool:
     ):
         return False
     return not is_due_without_drift(timetable, claim, start)
-
-
-def is_too_late(policy: Policy, claim: Claim, now: datetime) -> bool:
-    """Return whether the node lets all others go first, because it will expire before it has a successor."""
-    return (
-        policy.rotate_ahead
-        and deadline(claim) - now < time_to_delete(policy)
-        and mode_for(policy, claim, now) is Mode.SURGE
-    )
 
 
 def _early_enough(backlog: Backlog, times: dict[str, datetime]) -> dict[str, datetime]:

@@ -21,10 +21,10 @@ from hooks.rotation.policy.feasibility import (
     low_age_threshold_warning,
     warnings_of_age,
     warnings_of_limits,
+    warnings_of_max_age,
     warnings_of_policy,
     warnings_of_pool,
 )
-from hooks.rotation.policy.max_age import max_age_findings
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.template_advice import with_template_warning
 from hooks.rotation.policy.throughput import throughput_findings
@@ -56,7 +56,7 @@ def findings(
     # After a fatal problem, omit the warnings that would follow from the problem and hide the cause.
     if not fatal:
         result += warnings_of_age(policy, schedule)
-        result += max_age_findings(timetable)
+        result += warnings_of_max_age(policy, schedule)
         result += throughput_findings(
             timetable, claims, backlog or partial(backlog_of, timetable, claims, now)
         )

@@ -128,7 +128,7 @@ def _left_over(view: View, then: Situation) -> list[Claim]:
 def _blocker(candidate: Candidate) -> StartBlocker | None:
     then = candidate.situation
     claim = candidate.claim
-    if blocker := start.pool_blocker(then, _STOPPING_CHECKS) or claim_is_ready(then, claim):
+    if blocker := start.first_blocker(then, _STOPPING_CHECKS) or claim_is_ready(then, claim):
         return blocker
     if _is_in_window(then, claim.failed_at):
         detail = (
@@ -138,8 +138,8 @@ def _blocker(candidate: Candidate) -> StartBlocker | None:
     try:
         return (
             start.claim_blocker(then, claim)
-            or start.candidate_blocker(candidate, start.CANDIDATE_CHECKS)
-            or start.pool_blocker(then)
+            or start.first_blocker(candidate, start.CANDIDATE_CHECKS)
+            or start.first_blocker(then, start.POOL_CHECKS)
         )
     except ReadError as error:
         return StartBlocker(

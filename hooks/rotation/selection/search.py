@@ -15,7 +15,7 @@ from hooks.rotation.checks.may_start.start import (
     HEALTH_CHECKS,
     NODE_CHECKS,
     WORKLOAD_CHECKS,
-    candidate_blocker,
+    first_blocker,
 )
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SkipCounts
@@ -158,19 +158,19 @@ class Search(ABC):
         return result if blocker is None else None
 
     def _check(self, candidate: Candidate) -> Examined:
-        if blocker := candidate_blocker(candidate, NODE_CHECKS):
+        if blocker := first_blocker(candidate, NODE_CHECKS):
             return NodeCheckResult(blocker), blocker
         workloads = candidate.workloads
         size = candidate.size
         wait = self._workload_blocker(candidate)
-        hazard = None if wait else candidate_blocker(candidate, HEALTH_CHECKS)
+        hazard = None if wait else first_blocker(candidate, HEALTH_CHECKS)
         return NodeCheckResult(None, workloads, size, hazard), wait or hazard
 
     def _workload_blocker(self, candidate: Candidate) -> StartBlocker | None:
         first = self._first_waiting
         if first and self._situation.policy.parallelism > 1 and first & candidate.workloads:
             candidate = candidate.knowing(behind(first, candidate.workloads), candidate.size)
-        return candidate_blocker(candidate, WORKLOAD_CHECKS)
+        return first_blocker(candidate, WORKLOAD_CHECKS)
 
     def _reserve(self, claim: Claim, workloads: frozenset[str], *, unhurried: bool) -> None:
         """Keep NodeClaims with the same workloads from overtaking ``claim``, which waits for a rotation."""

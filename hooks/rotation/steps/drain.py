@@ -14,6 +14,7 @@ from hooks.rotation.checks.may_move.hazards import (
     hazards_under,
     is_last_chance,
 )
+from hooks.rotation.checks.may_start.node_checks import claim_is_due
 from hooks.rotation.checks.may_start.simultaneous_drains import end_of_head_start
 from hooks.rotation.context import GovernedRotation, Rotation
 from hooks.rotation.model.decision import (
@@ -28,7 +29,7 @@ from hooks.rotation.model.durations import ALWAYS, add_clamped
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import DeletePlaceholder, Write
+from hooks.rotation.model.writes import DeletePlaceholder, UnprotectNode, Write
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, SYNC_MARGIN
 from hooks.rotation.reports.events import (
@@ -49,7 +50,8 @@ from hooks.rotation.state.annotations import (
     clear_rotation,
     record_delete_decision,
 )
-from hooks.rotation.steps.blocked_drain import release_due_successor, review_drain
+from hooks.rotation.state.node_marks import marked_for
+from hooks.rotation.steps.blocked_drain import review_drain
 from hooks.rotation.steps.deregistration import skipped_wait_events
 from hooks.rotation.steps.placeholder import desired_placeholder
 from hooks.rotation.steps.protect import protect, protect_successor, unprotect
@@ -259,9 +261,15 @@ def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     if successor is None:
         return ()
-    if rotation.lane.is_waiting:
-        return release_due_successor(rotation, successor)
-    return protect(rotation, successor.node_name)
+    if not rotation.lane.is_waiting:
+        return protect(rotation, successor.node_name)
+    governed = rotation.view.governed
+    node = rotation.view.shown_node(successor.node_name)
+    if governed is None or not marked_for(node, rotation.claim.name):
+        return ()
+    # If the drain has lasted until the successor is due, the successor must be free for its own rotation.
+    is_due = claim_is_due(governed.situation, successor) is None
+    return (UnprotectNode(node.name, rotation.claim.name),) if is_due else ()
 
 
 def _drain_started_lines(rotation: GovernedRotation) -> tuple[LogLine, ...]:

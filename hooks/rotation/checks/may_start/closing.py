@@ -57,7 +57,7 @@ def pool_obstacle(situation: Situation) -> str:
     # The lane of `rotate --now` passes the check of the halt, which still applies to all other nodes.
     if halt_of(pool, situation.policy) is not None:
         return f"no rotation can start in the NodePool ({Reason.HALTED})"
-    blocker = start.pool_blocker(situation, _STOPPING_CHECKS)
+    blocker = start.first_blocker(situation, _STOPPING_CHECKS)
     if blocker is not None:
         return f"no rotation can start in the NodePool ({blocker.reason})"
     return "" if can_add_nodes(pool) else "Karpenter cannot add a node to the NodePool"
@@ -110,7 +110,7 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     """Return why the node would be skipped even without its Jobs, or "" if it would be rotated."""
     node = candidate.node
     obs = candidate.situation.obs
-    blocker = start.candidate_blocker(candidate, start.NODE_CHECKS)
+    blocker = start.first_blocker(candidate, start.NODE_CHECKS)
     if blocker is not None:
         return f"its rotation cannot start ({blocker.counted_as})"
     if candidate.claim.pre_pull and node_may_be_tried_again(candidate.situation, candidate.claim):

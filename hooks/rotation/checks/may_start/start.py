@@ -21,7 +21,6 @@ from typing import Final
 from hooks.rotation.checks.may_start import (
     capacity_checks,
     long_queue,
-    move_checks,
     node_checks,
     pool_checks,
     retries,
@@ -113,7 +112,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     ClaimCheck(pool_checks.node_has_no_need_to_wait),
     ClaimCheck(retries.node_may_be_tried_again),
     ClaimCheck(node_checks.new_revision_has_soaked),
-    ClaimCheck(move_checks.move_is_permitted),
+    ClaimCheck(node_checks.move_is_permitted),
     NodeCheck(node_checks.node_exists),
     NodeCheck(node_checks.not_opted_out),
     NodeCheck(node_checks.node_is_ready),
@@ -154,12 +153,12 @@ CANDIDATE_CHECKS: Final = tuple(
 )
 
 
-def pool_blocker(
-    situation: PoolSituation, checks: Iterable[PoolCheck] = POOL_CHECKS
+def first_blocker[Subject](
+    subject: Subject, checks: Iterable[_Check[Callable[[Subject], StartBlocker | None]]]
 ) -> StartBlocker | None:
-    """Return the first reason why the NodePool cannot start a rotation, or None if all ``checks`` pass."""
+    """Return the first blocker of a NodePool or of a candidate node, or None if all ``checks`` pass."""
     for check in checks:
-        if (blocker := check.run(situation)) is not None:
+        if (blocker := check.run(subject)) is not None:
             return blocker
     return None
 
@@ -174,20 +173,10 @@ def claim_blocker(
     return None
 
 
-def candidate_blocker(
-    candidate: Candidate, checks: Iterable[NodeCheck | WorkloadCheck | HealthCheck | CapacityCheck]
-) -> StartBlocker | None:
-    """Return the first reason why the node cannot be rotated now, or None if all ``checks`` pass."""
-    for check in checks:
-        if (blocker := check.run(candidate)) is not None:
-            return blocker
-    return None
-
-
 def start_blocker(candidate: Candidate) -> StartBlocker | None:
     """Return the first reason why the candidate node's rotation cannot start, or None if it can start."""
     return (
-        pool_blocker(candidate.situation)
+        first_blocker(candidate.situation, POOL_CHECKS)
         or claim_blocker(candidate.situation, candidate.claim)
-        or candidate_blocker(candidate, CANDIDATE_CHECKS)
+        or first_blocker(candidate, CANDIDATE_CHECKS)
     )

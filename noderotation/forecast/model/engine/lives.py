@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
 
-from hooks.rotation.checks.may_start.start import pool_blocker
+from hooks.rotation.checks.may_start.start import POOL_CHECKS, first_blocker
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import is_due, is_due_without_drift, is_requested
@@ -152,7 +152,7 @@ class NodeLives:
         cause = self._why_late(node)
         # These two causes mean that nothing has delayed the node in an open window yet.
         if cause.code in {causes.NO_WINDOW, causes.DUE_TOO_LATE}:
-            blocker = pool_blocker(self._model.situation())
+            blocker = first_blocker(self._model.situation(), POOL_CHECKS)
             cause = (
                 Cause(causes.WINDOWS_FULL) if blocker is None else causes.cause_of_blocker(blocker)
             )
@@ -163,7 +163,7 @@ class NodeLives:
         model = self._model
         if cause := node.skip_cause or node.load.missing_failover:
             return cause
-        blocker = pool_blocker(model.situation())
+        blocker = first_blocker(model.situation(), POOL_CHECKS)
         if blocker is not None and blocker.until is None:
             return causes.cause_of_blocker(blocker)
         if hazards := node.load.hazards_at(model.now):
@@ -182,7 +182,7 @@ class NodeLives:
         obs = model.obs
         if node.deadline is not None and node.deadline < obs.now:
             return Cause(causes.OVERDUE)
-        blocker = pool_blocker(model.situation())
+        blocker = first_blocker(model.situation(), POOL_CHECKS)
         if skip_cause := node.skip_cause or node.load.missing_failover or node.fallback_skip_cause:
             return skip_cause
         if blocker and blocker.until is None:

@@ -6,7 +6,7 @@ from datetime import date, datetime
 from typing import NamedTuple
 
 from hooks.rotation.checks.may_start.candidate import PoolSituation, Situation
-from hooks.rotation.checks.may_start.start import pool_blocker
+from hooks.rotation.checks.may_start.start import POOL_CHECKS, first_blocker
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.observation import Observation, observe
@@ -127,7 +127,7 @@ class PoolModel:
             still_drains=self.state.untracked_drain(),
         )
         situation.timetable = self.timetable()
-        return pool_blocker(situation)
+        return first_blocker(situation, POOL_CHECKS)
 
     def mark_if_early(self, node: SimulatedNode, start: datetime) -> bool:
         """Return whether a rotation that starts at ``start`` is an early one, and if so record that."""

@@ -14,8 +14,8 @@ from hooks.rotation.checks.may_start.candidate import Candidate, Reservations, S
 from hooks.rotation.checks.may_start.start import (
     CAPACITY_CHECKS,
     WORKLOAD_CHECKS,
-    candidate_blocker,
     claim_blocker,
+    first_blocker,
 )
 from hooks.rotation.health.recovery import count_before_drain
 from hooks.rotation.health.trial import FailingPod
@@ -65,7 +65,7 @@ class SimulatedSearch:
 
     def capacity_blocker(self, claim: Claim) -> StartBlocker | None:
         """Return why no new node can be provisioned to replace ``claim``, or None."""
-        return candidate_blocker(self.candidate(claim), CAPACITY_CHECKS)
+        return first_blocker(self.candidate(claim), CAPACITY_CHECKS)
 
     def candidate(self, claim: Claim) -> Candidate:
         """Return the input for the checks of a simulated node."""
@@ -110,7 +110,7 @@ class _Search(Search):
             # Once a node waits for a workload, most others do too, and these checks are the cheapest.
             blocker = None
             if self._first_waiting is not None:
-                blocker = candidate_blocker(self._sync.candidate(node.claim), WORKLOAD_CHECKS)
+                blocker = first_blocker(self._sync.candidate(node.claim), WORKLOAD_CHECKS)
             blocker = blocker or claim_blocker(self._situation, node.claim)
             if blocker is None:
                 yield node.claim

@@ -17,7 +17,7 @@ from hooks.rotation.checks.may_start.start import (
     START_CHECKS,
     WORKLOAD_CHECKS,
     WorkloadCheck,
-    pool_blocker,
+    first_blocker,
 )
 from hooks.rotation.checks.may_write.guards import delete_guard
 from hooks.rotation.model.blockers import StartBlocker
@@ -73,7 +73,7 @@ def test_each_gate_is_tried_here() -> None:
         found = gate.run(_situation(shut(OPEN)))
         assert found is not None
         assert found.reason is reason
-    assert pool_blocker(_situation(OPEN)) is None
+    assert first_blocker(_situation(OPEN), POOL_CHECKS) is None
 
 
 @every_gate

@@ -8,7 +8,7 @@ import pytest
 from hooks import names
 from hooks.protocol.records import parse_record
 from hooks.protocol.stored import parse_stored
-from hooks.rotation.checks.may_start.start import claim_blocker, pool_blocker
+from hooks.rotation.checks.may_start.start import POOL_CHECKS, claim_blocker, first_blocker
 from hooks.rotation.checks.may_write.guards import cancellation, may_delete_without_successor
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
@@ -59,7 +59,7 @@ def why_not(obs: Observation) -> Reason | None:
     governed = View(obs, reader_of()).governed
     assert governed is not None
     situation = governed.situation
-    blocker = pool_blocker(situation) or claim_blocker(situation, obs.claims[0])
+    blocker = first_blocker(situation, POOL_CHECKS) or claim_blocker(situation, obs.claims[0])
     return None if blocker is None else blocker.reason
 
 

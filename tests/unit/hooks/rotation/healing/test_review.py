@@ -8,7 +8,7 @@ import pytest
 
 from hooks import names
 from hooks.rotation.checks.may_move.hazards import job_hazards
-from hooks.rotation.checks.may_start.start import claim_blocker, pool_blocker
+from hooks.rotation.checks.may_start.start import POOL_CHECKS, claim_blocker, first_blocker
 from hooks.rotation.context import View
 from hooks.rotation.healing.review import MAX_EXAMINED, review_healing
 from hooks.rotation.model.decision import Urgency
@@ -152,7 +152,9 @@ def test_a_dead_pod_lifts_no_rule_for_the_rotation_of_its_node(record: Healing) 
     def why_not(pool: Pool, **world: Any) -> Reason | None:
         governed = view_of(DEAD, replace(pool, repair=record), **world).governed
         assert governed is not None
-        blocker = pool_blocker(governed.situation) or claim_blocker(governed.situation, NEW)
+        blocker = first_blocker(governed.situation, POOL_CHECKS) or claim_blocker(
+            governed.situation, NEW
+        )
         return None if blocker is None else blocker.reason
 
     assert why_not(POOL) is Reason.OUTSIDE_WINDOW
