@@ -94,7 +94,10 @@ def judge(pod: Pod, now: datetime, terms: Terms) -> Verdict:
     sign = sign_of(pod, now, terms)
     if sign is Sign.READY:
         return Verdict(pod, State.HEALTHY, sign, pod.last_change, NEVER)
-    since = known(_troubled_since(pod, sign)) or now
+    # Each restart changes the Ready condition, so that does not show when a crash loop began.
+    is_loop = sign is Sign.CRASHING and pod.last_crash is not None and pod.last_crash.restarts > 1
+    troubled_since = pod.created if is_loop or pod.phase == "Pending" else pod.last_change
+    since = known(troubled_since) or now
     deadline = _deadline(pod, sign, since, terms)
     is_starting = sign in _SIGNS_OF_A_START and now < deadline
     state = State.STARTING if is_starting else State.FAILING
@@ -186,12 +189,6 @@ def _time_until_unready(pod: Pod) -> timedelta:
 
 
 # --- The times and the cause. ---
-
-
-def _troubled_since(pod: Pod, sign: Sign) -> datetime:
-    # Each restart changes the Ready condition, so that does not show when a crash loop began.
-    is_loop = sign is Sign.CRASHING and pod.last_crash is not None and pod.last_crash.restarts > 1
-    return pod.created if is_loop or pod.phase == "Pending" else pod.last_change
 
 
 def _deadline(pod: Pod, sign: Sign, since: datetime, terms: Terms) -> datetime:

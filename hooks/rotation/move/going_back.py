@@ -100,16 +100,6 @@ def nodes_to_avoid(
     return tuple(others[:MAX_CLOSED_NODES])
 
 
-def _may_fail_on_old_node(workload: Progress, safety: Safety, now: datetime) -> bool:
-    """Return whether a Pod that is back has yet to show if it works there, which decides the blame."""
-    record = workload.record
-    if record.works_on_old_node or not pods_sent_back(workload, safety, now):
-        return False
-    return now - _return_deadline(record) <= max(
-        seconds(record.failed_after), safety.recovery_timeout
-    )
-
-
 def is_return_over(
     move: MoveState, workloads: Sequence[Progress], safety: Safety, now: datetime
 ) -> bool:
@@ -126,8 +116,13 @@ def is_return_over(
         time_to_start = max(seconds(each.record.limit), safety.recovery_timeout)
         if each.detached and each.missing and now - _return_deadline(each.record) <= time_to_start:
             return False
-        if is_on_its_way_back(each, now) or _may_fail_on_old_node(each, safety, now):
+        if is_on_its_way_back(each, now):
             return False
+        # A Pod that is back has yet to show whether it works on the old node, which decides the blame.
+        if not each.record.works_on_old_node and pods_sent_back(each, safety, now):
+            time_to_fail = max(seconds(each.record.failed_after), safety.recovery_timeout)
+            if now - _return_deadline(each.record) <= time_to_fail:
+                return False
     # The Deployment controller takes a moment to remove the Pod of a restart that has been undone.
     is_occupied = any(v.pod.node_name == move.successor for e in workloads for v in e.returnable)
     return not is_occupied or not is_recent

@@ -247,7 +247,13 @@ def wait_again(rotation: GovernedRotation) -> Decision:
 
     This happens, for example, when the new node is no longer ready or the user has paused rotations.
     """
-    return _cancel_delete_decision(rotation, Step.WAIT_AGAIN, _cancel_reason(rotation))
+    if pause := rotation.view.pause_reason:
+        reason = pause
+    elif rotation.aborted:
+        reason = rotation.abort_reason
+    else:
+        reason = rotation.cancellation or rotation.not_ready_reason or Reason.STATE_CHANGED
+    return _cancel_delete_decision(rotation, Step.WAIT_AGAIN, reason)
 
 
 def begin_again(rotation: GovernedRotation) -> Decision:
@@ -274,14 +280,6 @@ def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reas
         placeholder=desired_placeholder(rotation, settled=False).placeholder,
         resync_after=SHORT_RESYNC_DELAY,
     )
-
-
-def _cancel_reason(rotation: GovernedRotation) -> Reason:
-    if pause := rotation.view.pause_reason:
-        return pause
-    if rotation.aborted:
-        return rotation.abort_reason
-    return rotation.cancellation or rotation.not_ready_reason or Reason.STATE_CHANGED
 
 
 def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:
