@@ -28,7 +28,7 @@ def new_node_notes(fleet: Fleet, pools: Iterable[Pool], now: datetime) -> Iterat
     """Yield a note for each NodePool with such Pods, about the workload that has the most."""
     for pool in pools:
         view = View(fleet.observation(pool, now), fleet)
-        if view.governed is not None and (text := _describe(fleet, view)):
+        if view.situation is not None and (text := _describe(fleet, view)):
             yield Note(text, pool.name, NEW_NODES)
 
 

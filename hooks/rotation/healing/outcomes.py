@@ -6,8 +6,9 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Final
 
+from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_start.closing import can_spare_node, stranded_follower
-from hooks.rotation.context import Governed, View
+from hooks.rotation.context import View
 from hooks.rotation.healing.rules import Examiner
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.sampling import share_of
@@ -26,7 +27,7 @@ _MAX_OF_EACH_KIND: Final = 100
 
 
 def judged(
-    view: View, governed: Governed, reader: Reader, examiner: Examiner, turn: int
+    view: View, situation: Situation, reader: Reader, examiner: Examiner, turn: int
 ) -> list[Eviction]:
     """Return the stored evictions, with what a few of them have shown."""
     stored = view.pool.evictions
@@ -36,12 +37,12 @@ def judged(
     outcomes: dict[Eviction, Eviction | None] = {}
     with suppress(ReadError):
         for eviction in share_of([e for e in stored if not e.in_vain], _MAX_JUDGED, turn):
-            outcomes[eviction] = _outcome(view, governed, reader, examiner, eviction)
+            outcomes[eviction] = _outcome(view, situation, reader, examiner, eviction)
     return list(filter(None, (outcomes.get(each, each) for each in stored)))
 
 
 def _outcome(
-    view: View, governed: Governed, reader: Reader, examiner: Examiner, eviction: Eviction
+    view: View, situation: Situation, reader: Reader, examiner: Examiner, eviction: Eviction
 ) -> Eviction | None:
     """Return the eviction as it should be stored, or None if nothing needs to be remembered."""
     claim = view.claim_named(eviction.claim)
@@ -55,7 +56,7 @@ def _outcome(
             return None
         if _has_not_helped(view, examiner, replacements, eviction):
             return replace(eviction, in_vain=True)
-    return None if _is_needed(view, governed, reader, eviction) else eviction
+    return None if _is_needed(view, situation, reader, eviction) else eviction
 
 
 def _has_not_helped(
@@ -83,23 +84,23 @@ def _has_not_helped(
     return any(each.deadline <= view.now for each in telling)
 
 
-def _is_needed(view: View, governed: Governed, reader: Reader, eviction: Eviction) -> bool:
+def _is_needed(view: View, situation: Situation, reader: Reader, eviction: Eviction) -> bool:
     """Return whether other Pods would stay Pending if the Node were closed."""
     claim = view.claim_named(eviction.claim)
     if claim is None:
         return False
-    candidate = governed.candidate(reader, claim, Mode.SURGE)
+    candidate = situation.candidate(reader, claim, Mode.SURGE)
     return not can_spare_node(candidate) or bool(stranded_follower(candidate, Jobs()))
 
 
 def with_needed_nodes(
-    view: View, governed: Governed, reader: Reader, kept: Iterable[KeptPod]
+    view: View, situation: Situation, reader: Reader, kept: Iterable[KeptPod]
 ) -> Iterator[KeptPod]:
     """Yield the kept Pods. The eviction counts as in vain where other Pods need the Node to stay open."""
     for each in kept:
         is_needed = True
         with suppress(ReadError):
-            is_needed = _is_needed(view, governed, reader, each.eviction)
+            is_needed = _is_needed(view, situation, reader, each.eviction)
         yield replace(each, eviction=replace(each.eviction, in_vain=is_needed))
 
 

@@ -10,7 +10,8 @@ from datetime import timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.context import Governed, View
+from hooks.rotation.checks.may_start.candidate import Situation
+from hooks.rotation.context import View
 from hooks.rotation.healing.outcomes import judged, with_needed_nodes, worth_keeping
 from hooks.rotation.healing.rules import Cure, Diagnosis, Examiner
 from hooks.rotation.health.controllers import read_health
@@ -48,14 +49,14 @@ _TIME_TO_CLOSE: Final = timedelta(minutes=1)
 
 def review_healing(view: View) -> Upkeep:
     """Return the change of the ``repair`` annotation, the removals, and the Events about kept Pods."""
-    governed = view.governed
-    if governed is None:
+    situation = view.situation
+    if situation is None:
         # A typing error in the policy must not lose the evidence.
         return _store(view, view.pool.healing if view.governance.names else NOTHING_TO_HEAL)
-    if not _is_in_use(view, governed.policy):
+    if not _is_in_use(view, situation.policy):
         return _store(view, NOTHING_TO_HEAL)
-    eligible = _eligible(view, governed.policy)
-    diagnosis, evictions = _examine(view, governed, eligible)
+    eligible = _eligible(view, situation.policy)
+    diagnosis, evictions = _examine(view, situation, eligible)
     due = [cure for cure in diagnosis.cures if cure.dead.is_chosen(view)]
     if not due:
         now = view.now.replace(microsecond=0)
@@ -110,7 +111,7 @@ def _eligible(view: View, policy: Policy) -> list[Claim]:
 
 
 def _examine(
-    view: View, governed: Governed, eligible: Sequence[Claim]
+    view: View, situation: Situation, eligible: Sequence[Claim]
 ) -> tuple[Diagnosis, list[Eviction]]:
     """Read this turn's share of the nodes, unless an earlier sync has."""
     pool = view.pool
@@ -120,14 +121,14 @@ def _examine(
         return Diagnosis(), list(pool.evictions)
     view.examined[key] = NodeCheckResult()
     reader = view.survey_reader
-    examiner = Examiner(view, reader, governed.policy)
+    examiner = Examiner(view, reader, situation.policy)
     awaited = _awaited_nodes(view)
     first = [claim for claim in eligible if claim.node_name in awaited][:MAX_EXAMINED]
     claims = {claim.name: claim for claim in (*first, *share_of(eligible, MAX_EXAMINED, turn))}
     diagnosis = examiner.diagnose(list(claims.values()), turn)
     first_kept = sorted(diagnosis.kept, key=lambda each: each.pod)[:_MAX_KEPT]
-    diagnosis.kept = list(with_needed_nodes(view, governed, reader, first_kept))
-    return diagnosis, judged(view, governed, reader, examiner, turn)
+    diagnosis.kept = list(with_needed_nodes(view, situation, reader, first_kept))
+    return diagnosis, judged(view, situation, reader, examiner, turn)
 
 
 def _awaited_nodes(view: View) -> set[str]:

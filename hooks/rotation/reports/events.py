@@ -435,9 +435,9 @@ def _timestamp_key(stamp: datetime) -> str:
 
 def _why_early(view: View, at: datetime) -> str:
     """Return a sentence, after a space, if the rotation starts before the node is due. Else return ""."""
-    governed = view.governed
+    situation = view.situation
     claim = view.claim
-    if governed is None or claim is None:
+    if situation is None or claim is None:
         return ""
-    early = is_ahead(governed.situation.timetable, claim, at)
-    return f" The node is not due yet, but {why_ahead(governed.policy)}." if early else ""
+    early = is_ahead(situation.timetable, claim, at)
+    return f" The node is not due yet, but {why_ahead(situation.policy)}." if early else ""

@@ -41,11 +41,11 @@ _FIRST_QUERY_DELAY: Final = timedelta(minutes=5)
 
 def claims_with_short_lead(view: View) -> list[Claim]:
     """Return the NodeClaims that expire too soon to be guaranteed enough maintenance windows for rotation."""
-    governed = view.governed
-    if governed is None:
+    situation = view.situation
+    if situation is None:
         return []
-    policy = governed.policy
-    schedule = governed.schedule
+    policy = situation.policy
+    schedule = situation.schedule
     # Nearly all NodeClaims of a NodePool have the same settings, so one of each kind is examined.
     kind = attrgetter("expire_after", "termination_grace_period", "deleting_since")
     samples = {kind(claim): claim for claim in view.obs.claims}
@@ -84,17 +84,17 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         slack=ZERO if nearest is None else nearest - view.now,
         oldest_age=elapsed(min((claim.created for claim in claims), default=view.now), view.now),
     )
-    governed = view.governed
-    if governed is None:
+    situation = view.situation
+    if situation is None:
         return base_figures
-    policy = governed.policy
-    schedule = governed.schedule
+    policy = situation.policy
+    schedule = situation.schedule
     now = view.now
     eligible = decision.eligible
     ahead = decision.ahead
     if eligible is None:
-        eligible = sum(is_eligible(governed.situation, claim) for claim in claims)
-        ahead = len(governed.situation.ahead.starts)
+        eligible = sum(is_eligible(situation, claim) for claim in claims)
+        ahead = len(situation.ahead.starts)
     verifying = pending_verifications(pool)
     # A verification is overdue when it has outlasted both its time to recover and `canarySoak`.
     recovery_ends = (recovery_deadline(each, policy.safety, each.workloads) for each in verifying)
@@ -122,8 +122,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         pre_pull=policy.pre_pull is not None,
         drift_loop=is_stopped_by_drift_loop(policy, pool),
         ahead=ahead,
-        long_hold=pool.hold is not None
-        and _is_long(pool.hold, governed.situation.timetable.calendar, now),
+        long_hold=pool.hold is not None and _is_long(pool.hold, situation.timetable.calendar, now),
     )
 
 

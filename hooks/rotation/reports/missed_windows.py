@@ -39,17 +39,17 @@ _STOPPING_CHECKS: Final = tuple(c for c in start.POOL_CHECKS if c.reopens or not
 
 def report_missed_windows(view: View) -> Upkeep:
     """Return a ``WindowMissed`` Event for each node that is left over from a window that has just closed."""
-    governed = view.governed
-    if governed is None or governed.policy.dry_run:
+    situation = view.situation
+    if situation is None or situation.policy.dry_run:
         return Upkeep()
-    closed = governed.situation.timetable.calendar.last_closing(view.now)
-    if view.now - closed > REPORT_PERIOD or closed <= governed.policy.created:
+    closed = situation.timetable.calendar.last_closing(view.now)
+    if view.now - closed > REPORT_PERIOD or closed <= situation.policy.created:
         return Upkeep()
     # In a lane that the policy does not have, every rotation in progress counts as that of another lane.
-    obs = replace(view.obs, now=closed - SECOND, lane_number=governed.policy.parallelism + 1)
-    then = Situation(obs, governed.policy)
+    obs = replace(view.obs, now=closed - SECOND, lane_number=situation.policy.parallelism + 1)
+    then = Situation(obs, situation.policy)
     reader = view.reader.briefly()
-    then.timetable = governed.situation.timetable
+    then.timetable = situation.timetable
     reservations = Reservations(then, reader)
     left_over = _left_over(view, then)
     unreported = [

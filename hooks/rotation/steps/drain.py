@@ -64,7 +64,7 @@ MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 
 def await_head_start(rotation: GovernedRotation) -> Decision | None:
     """Return the decision to keep the placeholder Pod until another lane's Pods are scheduled, or None."""
-    until = end_of_head_start(rotation.governed.situation, rotation.lane.draining_at)
+    until = end_of_head_start(rotation.situation, rotation.lane.draining_at)
     if until is None:
         return None
     waiting = rotation.view.stop(Reason.OTHER_SURGES_FIRST)
@@ -263,12 +263,12 @@ def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
         return ()
     if not rotation.lane.is_waiting:
         return protect(rotation, successor.node_name)
-    governed = rotation.view.governed
+    situation = rotation.view.situation
     node = rotation.view.shown_node(successor.node_name)
-    if governed is None or not marked_for(node, rotation.claim.name):
+    if situation is None or not marked_for(node, rotation.claim.name):
         return ()
     # If the drain has lasted until the successor is due, the successor must be free for its own rotation.
-    is_due = claim_is_due(governed.situation, successor) is None
+    is_due = claim_is_due(situation, successor) is None
     return (UnprotectNode(node.name, rotation.claim.name),) if is_due else ()
 
 

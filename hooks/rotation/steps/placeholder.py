@@ -111,7 +111,7 @@ def _is_launched(rotation: GovernedRotation, pod: Pod) -> bool:
 
 def _has_time_for_another_attempt(rotation: GovernedRotation, claim: Claim) -> bool:
     """Return whether the next attempt could get a node before the old node expires, if this one fails."""
-    timetable = rotation.governed.situation.timetable
+    timetable = rotation.situation.timetable
     ends = add_clamped(rotation.began, rotation.time_limit)
     retry_count = claim.failed_attempts + 1
     failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=retry_count)

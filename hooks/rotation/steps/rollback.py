@@ -413,7 +413,7 @@ def _failure_line(
     failed = replace(
         claim, state=ClaimState.FAILED, failed_at=at, retry_count=count, moved_in_vain=in_vain
     )
-    until = rotation.governed.situation.timetable.next_attempt(failed).until
+    until = rotation.situation.timetable.next_attempt(failed).until
     fields: tuple[tuple[str, LogValue], ...] = (
         ("why", why),
         ("retry", count),

@@ -70,17 +70,17 @@ class JobsPlan:
 
 def plan_for_jobs(view: View, decision: Decision, closed: list[Node]) -> JobsPlan:
     """Return the plan for the NodePool. ``closed`` are the closed Nodes that have no other reason to be."""
-    governed = view.governed
+    situation = view.situation
     jobs = view.policy.jobs
     busy = [] if view.policy.closes_ahead else _held_up_by_jobs(view, decision)
     needed = closed or busy or view.policy.closes_ahead
     # The response to a delete removes the placeholder Pod, and must not be delayed.
     if not needed or any(isinstance(write, DeleteRotatedClaim) for write in decision.writes):
         return _keeping(closed, {})
-    if governed is None or jobs is None:
+    if situation is None or jobs is None:
         obstacle = f"{_NOT_FAULTY}, and no valid RotationPolicy that waits for Jobs applies to the NodePool"
         return _keeping(closed, {node.name: obstacle for node in closed})
-    if obstacle := pool_obstacle(governed.situation):
+    if obstacle := pool_obstacle(situation):
         return _keeping(closed, {node.name: obstacle for node in closed})
     # A Node whose move has stopped or is going back is reopened.
     returning = {}
@@ -91,7 +91,7 @@ def plan_for_jobs(view: View, decision: Decision, closed: list[Node]) -> JobsPla
             returning[claim.node_name] = "its Pods may have to come back"
     if returning:
         return _keeping(closed, returning)
-    return _Review(view, governed.situation, jobs, closed, busy).plan()
+    return _Review(view, situation, jobs, closed, busy).plan()
 
 
 def _held_up_by_jobs(view: View, decision: Decision) -> list[Claim]:

@@ -8,6 +8,7 @@ from typing import Final
 
 from hooks.history.gaps import declared_gaps
 from hooks.history.model import NOT_OBSERVED, BlockedBy, Outcome
+from hooks.rotation.checks.may_start.start import POOL_CHECKS, first_blocker
 from hooks.rotation.context import View
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.observation import Observation
@@ -170,9 +171,9 @@ def current_blockers(
 def _pool_blocker(fleet: Fleet, obs: Observation) -> BlockedBy | None:
     """Return what stops all rotations of the NodePool, unless that is only a normal wait."""
     view = View(obs, fleet)
-    if view.governed is None:
+    if view.situation is None:
         return BlockedBy(NOT_GOVERNED[view.governance.kind]) if view.governance.names else None
-    blocker = view.governed.pool_blocker
+    blocker = first_blocker(view.situation, POOL_CHECKS)
     if blocker is None or blocker.reason not in causes.EXPLANATIONS:
         return None
     return BlockedBy(blocker.reason, blocker.detail)

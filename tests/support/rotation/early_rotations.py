@@ -25,9 +25,9 @@ def sync(after: str, *objects: Object) -> Decision:
 
 
 def situation_of(obs: Observation, fleet: Fleet) -> Situation:
-    governed = View(obs, fleet).governed
-    assert governed is not None
-    return governed.situation
+    situation = View(obs, fleet).situation
+    assert situation is not None
+    return situation
 
 
 def week(*objects: Object, flags: str = "") -> Any:

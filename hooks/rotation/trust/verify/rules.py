@@ -110,5 +110,5 @@ def _must_soak(verification: Verification) -> bool:
     # A Pod that has relapsed must pass a whole soak, even if a node expires in the meantime.
     if verification.relapsed:
         return True
-    governed = verification.view.governed
-    return governed is None or not is_pressed_for_time(governed.situation)
+    situation = verification.view.situation
+    return situation is None or not is_pressed_for_time(situation)

@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from hooks.rotation.checks.may_start.candidate import Situation
 from hooks.rotation.checks.may_start.replacements import replacement_blocker
-from hooks.rotation.context import Governed
+from hooks.rotation.checks.may_start.start import POOL_CHECKS, first_blocker
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
@@ -52,7 +53,7 @@ class Timers:
 
 def outlook_of(
     lane: Observation,
-    governed: Governed | None,
+    situation: Situation | None,
     decision: Decision,
     left: Sequence[SimulatedNode],
     timers: Timers,
@@ -62,7 +63,7 @@ def outlook_of(
     ``lane`` is the NodePool's free lane if it has one, and ``decision`` is what a sync decides for that lane.
     """
     now = lane.now
-    if governed is None:
+    if situation is None:
         return Outlook(_first_after(now, timers.phase_limits))
     rotating = {each.anchor for each in lane.pool.lanes}
     waiting = [
@@ -72,13 +73,13 @@ def outlook_of(
     first = min(attempts, key=lambda attempt: attempt.start, default=None)
     start = None if first is None else first.start
     idle = decision.step is Step.IDLE
-    blocker = governed.pool_blocker
+    blocker = first_blocker(situation, POOL_CHECKS)
     # A NodePool that has selected a node and waits for its turn starts at its next sync.
     has_turn = idle and decision.claim is not None and decision.reason is Reason.WORKLOAD_BUSY
     # The simulation starts a rotation at once, so it does not know what the real NodePool waits for.
     unforeseen = idle and not has_turn and start is not None and start <= now
     is_empty = any(c.name == lane.lane.anchor and is_shutting_down(c, now) for c in lane.claims)
-    missing = replacement_blocker(lane, governed.policy) if governed.policy.recreate else None
+    missing = replacement_blocker(lane, situation.policy) if situation.policy.recreate else None
     stuck = (
         (decision.reason is Reason.DRAIN_STUCK and not is_empty)
         or any(limit < now for limit in timers.drain_limits)

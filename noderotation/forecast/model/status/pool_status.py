@@ -182,8 +182,8 @@ def pool_status_of(
     # The last lane is the free one, if any is free. Its decision explains why no further rotation starts.
     last_lane = lanes_to_sync(obs)[-1]
     decision = _decision_of(fleet, last_lane)
-    governed = View(last_lane, fleet).governed
-    policy = None if governed is None else governed.policy
+    situation = View(last_lane, fleet).situation
+    policy = None if situation is None else situation.policy
     rotations = _rotations_in_progress(fleet, obs, policy, nodes)
     remaining = [node for node in nodes if not node.generation and node.is_due(now)]
     queue = _QueueStatus()
@@ -206,7 +206,7 @@ def pool_status_of(
         stuck_workloads(fleet, now),
         [each.at for each in events if each.event == RETURN],
     )
-    outlook = outlook_of(last_lane, governed, decision, remaining, timers)
+    outlook = outlook_of(last_lane, situation, decision, remaining, timers)
     upcoming = min(events, key=lambda each: each.at, default=None)
     if not rotations:
         upcoming = upcoming_when_idle(decision.reason, outlook, queue.next_due, now)

@@ -10,7 +10,7 @@ from hooks.protocol.records import parse_record
 from hooks.protocol.stored import parse_stored
 from hooks.rotation.checks.may_start.start import POOL_CHECKS, claim_blocker, first_blocker
 from hooks.rotation.checks.may_write.guards import cancellation, may_delete_without_successor
-from hooks.rotation.context import Governed, View
+from hooks.rotation.context import View, situation_of
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -56,9 +56,8 @@ def obs_of(pool: Pool, claim: Claim = OLD) -> Observation:
 
 
 def why_not(obs: Observation) -> Reason | None:
-    governed = View(obs, reader_of()).governed
-    assert governed is not None
-    situation = governed.situation
+    situation = View(obs, reader_of()).situation
+    assert situation is not None
     blocker = first_blocker(situation, POOL_CHECKS) or claim_blocker(situation, obs.claims[0])
     return None if blocker is None else blocker.reason
 
@@ -159,7 +158,7 @@ def test_during_a_halt_only_drifted_nodes_of_the_failed_revision_are_replaced(
 ) -> None:
     expected = None if is_rotated else Reason.HALTED
     assert why_not(obs_of(pool, claim)) is expected
-    rotating = Governed(obs_of(with_lane(pool, anchor=claim.name), claim), CLOSED).situation
+    rotating = situation_of(obs_of(with_lane(pool, anchor=claim.name), claim), CLOSED)
     assert cancellation(rotating, claim) is expected
     assert "halted" in [each.word for each in pool_held_by(pool, CLOSED, NOW)]
 
@@ -167,7 +166,7 @@ def test_during_a_halt_only_drifted_nodes_of_the_failed_revision_are_replaced(
 def test_a_delete_without_a_successor_needs_the_request_until_the_end() -> None:
     recreate = replace(CLOSED, recreate=True, fallback=False)
     for pool, allowed in ((URGENT, True), (POOL, False)):
-        situation = Governed(obs_of(with_lane(pool, anchor="old")), recreate).situation
+        situation = situation_of(obs_of(with_lane(pool, anchor="old")), recreate)
         assert may_delete_without_successor(situation, OLD) is allowed
 
 

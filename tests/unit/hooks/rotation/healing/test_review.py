@@ -150,11 +150,9 @@ def test_the_event_of_a_deletion_gives_the_evidence() -> None:
 @pytest.mark.parametrize("record", [DECIDED, KEPT], ids=["evicted", "kept"])
 def test_a_dead_pod_lifts_no_rule_for_the_rotation_of_its_node(record: Healing) -> None:
     def why_not(pool: Pool, **world: Any) -> Reason | None:
-        governed = view_of(DEAD, replace(pool, repair=record), **world).governed
-        assert governed is not None
-        blocker = first_blocker(governed.situation, POOL_CHECKS) or claim_blocker(
-            governed.situation, NEW
-        )
+        situation = view_of(DEAD, replace(pool, repair=record), **world).situation
+        assert situation is not None
+        blocker = first_blocker(situation, POOL_CHECKS) or claim_blocker(situation, NEW)
         return None if blocker is None else blocker.reason
 
     assert why_not(POOL) is Reason.OUTSIDE_WINDOW
@@ -165,9 +163,9 @@ def test_a_dead_pod_lifts_no_rule_for_the_rotation_of_its_node(record: Healing) 
 
 def test_a_node_that_has_lost_a_dead_pod_is_rotated_first() -> None:
     def queue(pool: Pool) -> list[str]:
-        governed = view_of((), pool, IN_WINDOW).governed
-        assert governed is not None
-        return [each.name for each in rotation_queue(governed.situation).claims]
+        situation = view_of((), pool, IN_WINDOW).situation
+        assert situation is not None
+        return [each.name for each in rotation_queue(situation).claims]
 
     assert queue(POOL) == ["old", "new"]
     assert queue(evicted(Eviction("new", DB, NOW - HOUR))) == ["new", "old"]

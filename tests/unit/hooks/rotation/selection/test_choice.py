@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from hooks import names
 from hooks.rotation.checks.may_start.candidate import Candidate
-from hooks.rotation.context import Governed
+from hooks.rotation.context import situation_of
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, Node
@@ -37,7 +37,7 @@ def canary(
     queue = [claim(n, drifted=drifted, expire_after=end - LAST_WEEK) for n, end in ends.items()]
     wanted = {"mc": 1, "one": 1, "two": 1, "web": 2}
     reader = reader_of(*pods, wanted=wanted, nodes=[Node(name, ready=True) for name in ends])
-    governed = Governed(view_of(reader, *queue).obs, POLICY)
+    situation = situation_of(view_of(reader, *queue).obs, POLICY)
 
     def search(ignore: Ignore) -> Selection:
         found = next((each for each in queue if not ignore(each)), None)
@@ -47,7 +47,7 @@ def canary(
         return StartBlocker(Reason.NO_HEADROOM) if each.name == too_large else None
 
     def candidate_of(each: Claim) -> Candidate:
-        return governed.candidate(reader, each, Mode.SURGE)
+        return situation.candidate(reader, each, Mode.SURGE)
 
     selection, blocker = choose(search, capacity_blocker, candidate_of)
     assert selection.claim is not None
