@@ -15,8 +15,9 @@ from hooks.drain.nodes import scheduling_advice
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.rollout import Obstacle, find_obstacle
 from hooks.drain.spare_nodes import annotations_for_replaced_pod
-from hooks.drain.tracking import format_span, format_stamp, timeout_of, validate_annotations
+from hooks.drain.tracking import format_stamp, timeout_of, validate_annotations
 from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
+from hooks.rotation.model.durations import format_go_duration
 
 MESSAGE_PREFIX: Final = "noderotation graceful-drain"
 """The prefix of every message and warning that is sent to the client that asked for the eviction."""
@@ -138,7 +139,7 @@ def timed_out(facts: Facts) -> Consequences:
     since = facts.tracking.stamp
     return _warn(
         f"The rollout of Deployment {facts.deployment.key}, requested at {since}, did not complete"
-        f" within {format_span(timeout_of(facts.deployment, facts.terms))}. {NOT_PROTECTED}"
+        f" within {format_go_duration(timeout_of(facts.deployment, facts.terms))}. {NOT_PROTECTED}"
     )
 
 
@@ -153,7 +154,7 @@ def denied_too_long(facts: Facts) -> Consequences:
     return _warn(
         f"Pod {pod.namespace}/{pod.name} has waited for a rollout of Deployment"
         f" {facts.deployment.key} since {format_stamp(since.replace(microsecond=0))}, which exceeds"
-        f" the timeout of {format_span(timeout_of(facts.deployment, facts.terms))}. {NOT_PROTECTED}"
+        f" the timeout of {format_go_duration(timeout_of(facts.deployment, facts.terms))}. {NOT_PROTECTED}"
     )
 
 

@@ -17,8 +17,9 @@ from hooks.drain.consequences import MESSAGE_PREFIX, NOT_PROTECTED, Consequences
 from hooks.drain.facts import Facts
 from hooks.drain.model import KeptPod, Kind, Node, Pod, Read, ReadFailure, Unread
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.tracking import MAX_CLOCK_SKEW, format_span, format_stamp, timeout_of
+from hooks.drain.tracking import format_stamp, timeout_of
 from hooks.drain.writes import PatchDeployment, build_event, build_patch
+from hooks.rotation.model.durations import MAX_CLOCK_SKEW, format_go_duration
 
 MAX_PODS: Final = 64
 """How many running Pods of a Deployment the webhook lists."""
@@ -250,7 +251,7 @@ def _delayed(facts: Facts, since: datetime, patch: PatchDeployment | None) -> Co
 def _timed_out(facts: Facts, since: datetime) -> Consequences:
     note = (
         f"No Pod of Deployment {facts.deployment.key} became available outside the drain within"
-        f" {format_span(timeout_of(facts.deployment, facts.terms))}, so Pod {facts.pod.name} is"
+        f" {format_go_duration(timeout_of(facts.deployment, facts.terms))}, so Pod {facts.pod.name} is"
         " evicted. Check why the Deployment's new Pods are not Ready."
     )
     return consequences.warn_with_event(facts, names.DRAIN_TIMEOUT, format_stamp(since), note)

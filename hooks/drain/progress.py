@@ -31,13 +31,13 @@ from hooks.drain.rollout import (
 from hooks.drain.tracking import (
     State,
     Tracking,
-    format_span,
     format_stamp,
     timeout_of,
     tracking_of,
     validate_annotations,
 )
 from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
+from hooks.rotation.model.durations import format_go_duration
 from hooks.rotation.model.parsed import Malformed
 
 _MAX_QUOTE_LENGTH: Final = 400
@@ -169,7 +169,7 @@ def _complete(view: View) -> Step:
     note = (
         "noderotation requested a rollout to replace the Deployment's Pod before its"
         " eviction. The rollout began at "
-        f"{view.tracking.stamp} and completed after {format_span(_elapsed(view))}."
+        f"{view.tracking.stamp} and completed after {format_go_duration(_elapsed(view))}."
     )
     return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note)
 
@@ -198,8 +198,9 @@ def _time_out(view: View) -> Step:
         else "Check why the replacement Pod is not available"
     )
     note = (
-        f"The rollout requested at {view.tracking.stamp} did not complete within {format_span(timeout)}, so"
-        f" the graceful drain no longer delays the old Pod's eviction. {cause}."
+        f"The rollout requested at {view.tracking.stamp} did not complete within"
+        f" {format_go_duration(timeout)}, so the graceful drain no longer delays the old Pod's eviction."
+        f" {cause}."
     )
     return _end_with_event(view, Outcome.TIMEOUT, names.DRAIN_TIMEOUT, note)
 

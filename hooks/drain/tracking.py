@@ -13,10 +13,8 @@ from typing import Final
 from hooks import names
 from hooks.drain.model import Deployment, DrainContext
 from hooks.drain.writes import Code, Finding
+from hooks.rotation.model.durations import MAX_CLOCK_SKEW, format_go_duration
 from hooks.rotation.model.parsed import Malformed
-
-MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
-"""How far in the future the ``restarted-at`` annotation may be, to allow for clock skew between machines."""
 
 MAX_ROLLOUT_TIMEOUT: Final = timedelta(days=1)
 """The maximum for a Deployment's ``rollout-timeout`` annotation. The global setting has the same limit."""
@@ -85,12 +83,12 @@ def validate_annotations(deployment: Deployment, terms: DrainContext) -> tuple[F
     findings = []
     override, effective = deployment.rollout_timeout, timeout_of(deployment, terms)
     if override is not None and override != effective:
-        text = override.text if isinstance(override, Malformed) else format_span(override)
+        text = override.text if isinstance(override, Malformed) else format_go_duration(override)
         is_too_long = isinstance(override, timedelta) and override > MAX_ROLLOUT_TIMEOUT
         problem = "longer than 24h" if is_too_long else "not a positive duration such as 15m"
         message = (
             f"The annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {problem}. noderotation"
-            f" uses a timeout of {format_span(effective)} instead."
+            f" uses a timeout of {format_go_duration(effective)} instead."
         )
         findings.append(Finding(Code.TIMEOUT_INVALID, message))
     since = deployment.restarted_at
@@ -112,15 +110,6 @@ def validate_annotations(deployment: Deployment, terms: DrainContext) -> tuple[F
 def format_stamp(moment: datetime) -> str:
     """Return a UTC time as an RFC 3339 string that parses back to exactly the same time."""
     return f"{moment.replace(tzinfo=None).isoformat()}Z"
-
-
-def format_span(span: timedelta) -> str:
-    """Return a duration in Go's format for use in messages, such as ``10m0s``, ``1.5s`` or ``-1h0m0s``."""
-    sign, rest = ("-", -span) if span < timedelta(0) else ("", span)
-    minutes, seconds = divmod(rest, timedelta(minutes=1))
-    hours, minutes = divmod(minutes, 60)
-    whole = f"{hours}h{minutes}m" if hours else f"{minutes}m" if minutes else ""
-    return f"{sign}{whole}{seconds.total_seconds():g}s"
 
 
 def _quoted(text: str) -> str:

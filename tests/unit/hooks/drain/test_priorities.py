@@ -19,8 +19,8 @@ from hooks.drain import verdict as module
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import DenialHistory, EvictionCase, Node, Owner, Strategy
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.tracking import MAX_CLOCK_SKEW
 from hooks.drain.verdict import TABLE, Row
+from hooks.rotation.model.durations import MAX_CLOCK_SKEW
 from hooks.rotation.model.parsed import Malformed
 from tests.support.drain.things import (
     CASE,

@@ -12,7 +12,7 @@ from hooks.drain import progress as module
 from hooks.drain.model import Deployment, DrainContext
 from hooks.drain.progress import TABLE, confirm_step, next_step
 from hooks.drain.reasons import Stage
-from hooks.drain.tracking import MAX_CLOCK_SKEW
+from hooks.rotation.model.durations import MAX_CLOCK_SKEW
 from hooks.rotation.model.parsed import Malformed
 from tests.support.drain.things import DEPLOYMENT, NOW, TERMS, TIMEOUT
 

@@ -10,7 +10,6 @@ from hooks.drain.tracking import (
     MAX_ROLLOUT_TIMEOUT,
     State,
     Tracking,
-    format_span,
     format_stamp,
     timeout_of,
     tracking_of,
@@ -160,7 +159,6 @@ def test_nothing_is_told_of_what_is_right(own: Span, since: ParsedTime) -> None:
     ],
 )
 def test_a_duration_reads_as_go_writes_it(span: timedelta, text: str) -> None:
-    assert format_span(span) == text
     assert format_go_duration(span) == text
 
 
