@@ -115,8 +115,7 @@ class Search(ABC):
             examined = self._examine(claim)
             if examined is None:
                 # No time was left to examine the NodeClaim, which ends the search.
-                yield Selection(partial=True)
-                continue
+                break
             result, blocker = examined
             if blocker is None:
                 is_retry = self._situation.policy.move_first and has_failed_before(
@@ -133,6 +132,9 @@ class Search(ABC):
             elif blocker.reason is Reason.AWAITING_REPLACEMENT and (pool.static or pool.limits):
                 # The unscheduled Pod would take the next node's replacement, and the NodePool cannot grow.
                 return
+        else:
+            return
+        yield Selection(partial=True)
 
     def _first_choice(self, rotatable: Iterator[Selection]) -> Selection:
         """Return the first NodeClaim. One whose move has failed before goes last, unless it cannot wait."""
