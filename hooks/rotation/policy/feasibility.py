@@ -6,7 +6,7 @@ checks that depend on the number of nodes. Each message gives the values involve
 change.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import timedelta
 from typing import Final
 
@@ -295,11 +295,17 @@ def low_age_threshold_warning(
     )
 
 
-def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | None:
-    """Return a warning if the NodeClaim expires too soon to be guaranteed enough maintenance windows."""
-    lifetime = duration_or_none(claim.expire_after)
-    if lifetime is None or not has_short_lead(policy, schedule, claim):
-        return None
+def short_leads(
+    policy: Policy, schedule: Schedule, claims: Iterable[Claim]
+) -> Iterator[tuple[Claim, Finding]]:
+    """Yield each NodeClaim that expires too soon to be guaranteed enough windows, with its warning."""
+    for claim in claims:
+        lifetime = duration_or_none(claim.expire_after)
+        if lifetime is not None and has_short_lead(policy, schedule, claim):
+            yield claim, _short_lead(policy, schedule, claim, lifetime)
+
+
+def _short_lead(policy: Policy, schedule: Schedule, claim: Claim, lifetime: timedelta) -> Finding:
     needed, for_one_window = _needed_lives(policy, schedule, claim)
     goal = f"the windows that minRotationChances ({policy.chances}) asks for"
     consequence = "The node may expire before it is rotated."
@@ -328,7 +334,7 @@ def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
     The NodeClaim needs ``minRotationChances`` windows in its lifetime, and one window after it reaches the
     age ``ageThreshold``.
     """
-    # This check is cheaper than short_lead(), which also builds a message.
+    # This check is cheaper than short_leads(), which also builds a message.
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or claim.deleting or schedule.period <= ZERO:
         return False

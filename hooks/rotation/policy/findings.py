@@ -46,7 +46,7 @@ def findings(
     whether a NodePool in ``surge.successorNodePools`` has room. A sync leaves that to the start checks.
     """
     # Each code appears at most once. Warnings about individual NodeClaims that expire too early come from
-    # short_lead() instead.
+    # short_leads() instead.
     policy = timetable.policy
     pool = timetable.pool
     schedule = timetable.schedule

@@ -13,7 +13,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.feasibility import short_lead
+from hooks.rotation.policy.feasibility import short_leads
 from hooks.rotation.policy.findings import fatal_findings, findings, policy_findings
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.timetable import Timetable
@@ -876,8 +876,8 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
     ],
 )
 def test_short_lead(policy: Policy, claim: Claim, message: str | None) -> None:
-    expected = None if message is None else Finding("warning", "ShortLead", message)
-    assert short_lead(policy, compute_schedule(policy, POOL, NOW), claim) == expected
+    expected = [] if message is None else [(claim, Finding("warning", "ShortLead", message))]
+    assert list(short_leads(policy, compute_schedule(policy, POOL, NOW), [claim])) == expected
 
 
 @pytest.mark.parametrize(
