@@ -22,6 +22,7 @@ from hooks.rotation.model.disruption import (
     ManagedBudgets,
     OwnBudget,
 )
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from tests.support.forecast.dumps import Object, policy, pool
@@ -135,3 +136,8 @@ def test_a_refused_pause_has_no_lines_to_add() -> None:
     assert gap is not None
     assert (gap.drift, gap.consolidation, gap.budgets) == (False, True, ())
     assert gap.fix.endswith("budgets.")
+
+
+def test_a_budget_of_zero_without_a_schedule_is_a_pause_that_never_ends() -> None:
+    budgets = drift_budgets_of(Disruption(budgets=({"nodes": "0"},)))
+    assert budgets.pause_end(datetime(2026, 11, 29, tzinfo=UTC)) == NEVER

@@ -10,6 +10,7 @@ from tests.support.api.live import Json, Live
 
 _REFUSALS = {
     "Denied": (400, 'admission webhook "policy.example.com" denied the request: not allowed'),
+    "DeniedByOwnPolicy": (422, "ValidatingAdmissionPolicy 'noderotation-nodes' denied request"),
     "Forbidden": (403, 'User "hooks" cannot patch resource "nodeclaims" at the cluster scope'),
     "Unauthorized": (401, "Unauthorized"),
 }

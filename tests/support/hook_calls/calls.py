@@ -14,10 +14,12 @@ from hooks.cluster.errors import ClusterError
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import ApiClient
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.model.blockers import NodeCheckResult
+from hooks.rotation.checks.may_move.hazards import JOB_REASONS
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.holds import RunQueries
 from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.reasons import Reason
 from hooks.settings import Settings, read_settings
 from hooks.sync.deployment import DeploymentSync
 from hooks.sync.nodepool import NodePoolSync
@@ -110,6 +112,11 @@ def _with_memory(hook: Watched, fixture: Fixture) -> Watched:
     if claim := fixture.memory.get("search stopped at"):
         position = {f"position/{uid}": NodeCheckResult(resume_at=claim)}
         hook.examined.remember(position, hook.clock())
+    for name, reason in fixture.memory.get("blocked", {}).items():
+        blocked = fixture.request["related"]["NodeClaim.karpenter.sh/v1"][name]
+        blocker = StartBlocker(Reason(reason), awaits_jobs=reason in JOB_REASONS)
+        result = NodeCheckResult(hazard=blocker)
+        hook.examined.remember({blocked["metadata"]["uid"]: result}, hook.clock())
     if time := fixture.memory.get("placeholder existed at"):
         hook.placeholder_not_missing_at.put((uid, 1), datetime.fromisoformat(time))
     return hook

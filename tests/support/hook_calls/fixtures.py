@@ -49,7 +49,7 @@ class Fixture:
     events: tuple[str, ...] = ()
     """The names of Events that are there already."""
     settings: dict[str, str] = field(default_factory=dict)
-    memory: dict[str, str] = field(default_factory=dict)
+    memory: dict[str, Any] = field(default_factory=dict)
     """What the hook server remembers from an earlier sync of the NodePool."""
     troubles: tuple[Trouble, ...] = ()
     unusual: frozenset[str] = frozenset()

@@ -10,7 +10,7 @@ from hooks.drain.facts import Facts
 from hooks.drain.model import DenialHistory, EvictionCase, Kind, Node, Owner, Read, Strategy
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import validate_annotations
-from hooks.drain.verdict import TABLE, allow_after_failure, decide_eviction
+from hooks.drain.verdict import TABLE, allow_after_failure, decide_eviction, denial_after_failure
 from hooks.drain.writes import DeploymentEvent, PatchDeployment
 from hooks.rotation.model.parsed import Malformed
 from tests.support.drain.things import (
@@ -533,3 +533,12 @@ def test_two_trackings_within_a_second_differ() -> None:
     assert verdict.patch is not None
     assert verdict.patch.annotations[0][1] == "2026-11-29T20:00:50Z"
     assert "began at 2026-11-29T20:00:50Z and times out at 2026-11-29T20:10:50Z." in verdict.message
+
+
+def test_a_denial_after_a_failure_names_no_timeout_if_no_delay_has_begun() -> None:
+    failure = allow_after_failure(Reason.OUT_OF_TIME, "the Pod could not be read")
+    denial = denial_after_failure(failure, None)
+    assert (denial.answer, denial.reason, denial.warnings) == (Answer.DENY, failure.reason, ())
+    assert denial.message == (
+        f"{WHO}the Pod could not be read. The Pod stays, because a move can wait."
+    )

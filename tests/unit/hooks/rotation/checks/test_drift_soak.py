@@ -6,10 +6,11 @@ from dataclasses import replace
 import pytest
 
 from hooks.rotation.checks.may_start.candidate import Situation
-from hooks.rotation.checks.may_start.drift_soak import read_soak_starts
+from hooks.rotation.checks.may_start.drift_soak import last_overtaken_soak, read_soak_starts
 from hooks.rotation.checks.may_start.node_checks import new_revision_has_soaked
 from hooks.rotation.health.versions import version_hashes
 from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -19,7 +20,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.urgent import UrgentRequest
 from tests.support.objects.lanes import with_lane
 from tests.support.rotation.drift_soak import HOUR, POLICY, POOL, SOAK, drifted, node
-from tests.support.rotation.health_objects import NOW, reader_of
+from tests.support.rotation.health_objects import NOW, pod, reader_of
 from tests.support.rotation.moved import trial
 from tests.support.rotation.observations import observed
 from tests.support.rotation.repair_objects import stopped
@@ -120,3 +121,22 @@ def test_an_early_rotation_and_only_an_urgent_request_need_no_soak() -> None:
     assert blocker_of(*drifted(3), FIRST, pool=replace(POOL, due_before=NOW))
     request = UrgentRequest(NOW, NOW + HOUR, frozenset({"old-0"}))
     assert not blocker_of(*drifted(3), FIRST, pool=replace(POOL, rotate_now=request))
+
+
+def test_a_closed_node_has_overtaken_no_soak() -> None:
+    old = node("old", 200 * HOUR, "old", drifted=True, drifted_at=NOW - 130 * HOUR)
+    last_night = node("earlier", 42 * HOUR, "earlier", drifted=True, drifted_at=NOW - 5 * HOUR)
+    policy = replace(POLICY, drift_deadline=120 * HOUR)
+    obs = observed(NOW, POOL, (policy,), (old, last_night))
+    assert last_overtaken_soak(obs, policy, {}) == last_night.created
+    closed = replace(obs, nodes=(Node("earlier", closed_for="old"),))
+    assert last_overtaken_soak(closed, policy, {}) == ALWAYS
+
+
+def test_a_revision_from_before_the_drift_soaks_without_a_load() -> None:
+    old = node("old", 99 * HOUR, "old", drifted=True, drifted_at=NOW - 40 * HOUR)
+    reader = reader_of(pod("db-0", "old"), wanted={"db": 1})
+    before = node("before", 50 * HOUR)
+    after = node("after", 30 * HOUR, "newer")
+    obs = observed(NOW, POOL, (POLICY,), (old, before, after))
+    assert read_soak_starts(reader, obs, POLICY) == {"before": before.created, "after": NEVER}

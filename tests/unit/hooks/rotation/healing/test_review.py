@@ -219,3 +219,9 @@ def test_a_damaged_record_is_removed() -> None:
 def test_the_record_of_many_kept_pods_stays_small() -> None:
     dead = [stopped(f"db-{n}") for n in range(50)]
     assert len(healing_after(unable_to_delete(dead, POOL)).kept) == 10
+
+
+def test_a_kept_pod_that_a_user_has_removed_counts_as_evicted_since_the_last_turn() -> None:
+    replacement = pod("db-1", "", ready=False, phase="Pending", created=NOW)
+    healing = healing_after(unable_to_delete((replacement,)))
+    assert healing == Healing((Eviction("new", DB, NOW - MINUTE),))

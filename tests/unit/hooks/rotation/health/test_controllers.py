@@ -2,10 +2,16 @@
 
 import pytest
 
-from hooks.rotation.health.controllers import Health, read_health, read_pods, workload_of
+from hooks.rotation.health.controllers import (
+    Health,
+    has_stopping_pod,
+    read_health,
+    read_pods,
+    workload_of,
+)
 from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.records import Workload
-from tests.support.rotation.health_objects import app, pod, reader_of
+from tests.support.rotation.health_objects import NOW, app, pod, reader_of
 
 DB = Workload("shop", "StatefulSet", "db")
 
@@ -88,3 +94,10 @@ def test_the_size_of_a_custom_workload_is_its_number_of_pods() -> None:
         reader_of(*pods), Workload("shop", "Cluster", "db", labels=(("app", "db"),))
     )
     assert (health, health.size) == (Health(None, 2, 1), 3)
+
+
+@pytest.mark.parametrize(("count", "found"), [(499, True), (500, False)])
+def test_a_stopping_pod_is_found_unless_there_are_too_many_pods(count: int, found: bool) -> None:
+    others = (pod(f"db-{n}") for n in range(1, count))
+    stopping = pod("db-0", deleting=True)
+    assert has_stopping_pod(reader_of(stopping, *others, wanted={"db": count}), DB, NOW) is found

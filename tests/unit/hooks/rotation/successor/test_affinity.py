@@ -1,7 +1,8 @@
 """How a placeholder says where it must go, would rather go, and had better not go."""
 
-from hooks.rotation.model.selectors import Requirement
-from hooks.rotation.successor.affinity import Manifest, node_affinity
+from hooks.rotation.model.pods import PodTerm
+from hooks.rotation.model.selectors import Requirement, Selector
+from hooks.rotation.successor.affinity import Manifest, anti_affinity, node_affinity
 
 ZONE_A = Requirement("topology.kubernetes.io/zone", "In", ("a",))
 LARGE = Requirement("node.kubernetes.io/instance-type", "In", ("m7.large", "m7.xlarge"))
@@ -72,3 +73,13 @@ def test_a_name_that_is_no_label_value_is_not_named() -> None:
     bad = ("a" * 64, "", "-n1", "n1-", "n_\u00e9", "n 1", "n1\n")
     assert preferred(node_affinity((), (), (*bad, good))) == [avoiding(good)]
     assert node_affinity((), (), bad) == {}
+
+
+def test_an_empty_namespace_selector_is_kept_because_it_selects_every_namespace() -> None:
+    term = PodTerm("zone", Selector((("app", "db"),)), namespace_selector=Selector())
+    (rendered,) = anti_affinity([term])["requiredDuringSchedulingIgnoredDuringExecution"]
+    assert rendered == {
+        "labelSelector": {"matchLabels": {"app": "db"}},
+        "namespaceSelector": {},
+        "topologyKey": "zone",
+    }

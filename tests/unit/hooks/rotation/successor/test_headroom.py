@@ -6,7 +6,10 @@ import pytest
 
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.quantity import Resources, parse_quantity
-from hooks.rotation.successor.nodepool_limits import exceeded_limits
+from hooks.rotation.successor.nodepool_limits import exceeded_limits, limits_blocking_successor
+from tests.support.rotation.health_objects import NOW, reader_of
+from tests.support.rotation.observations import observed
+from tests.support.rotation.old_node import CLAIM, NODE
 
 
 def amounts(values: Mapping[str, str]) -> Resources:
@@ -63,3 +66,11 @@ def test_headroom(
 ) -> None:
     pool = Pool("api", limits=amounts(limits), used=amounts(used))
     assert exceeded_limits(pool, amounts(requests)) == expected
+
+
+def test_the_limits_do_not_block_a_nodeclaim_whose_node_is_gone() -> None:
+    full = Pool("api", limits=amounts({"cpu": "4"}), used=amounts({"cpu": "4"}))
+    obs = observed(NOW, full, (), (CLAIM,))
+    with_node = reader_of(claims=[CLAIM], nodes=[NODE])
+    assert limits_blocking_successor(obs, with_node, CLAIM) == ("cpu",)
+    assert limits_blocking_successor(obs, reader_of(claims=[CLAIM]), CLAIM) == ()

@@ -395,3 +395,14 @@ def test_hostnames_are_named_only_if_karpenter_accepts_them(
     assert (
         names.HOSTNAME_LABEL in str(built.manifest["spec"]["affinity"]["nodeAffinity"])
     ) is named
+
+
+@pytest.mark.parametrize(("limit", "cpu"), [("8", "3510m"), ("7", "1")])
+def test_a_new_node_is_forced_only_if_the_old_size_fits_the_limits(limit: str, cpu: str) -> None:
+    pool = replace(POOL, limits=amounts({"cpu": limit}), used=amounts({"cpu": "4"}))
+    context = PlaceholderContext(avoided=frozenset({"small"}))
+    pods = (workload("web", {"cpu": "1"}),)
+    built = build_placeholder(pool, POLICY, CLAIM, NODE, pods, context, RotationSettings())
+    assert isinstance(built, Placeholder)
+    (container,) = built.manifest["spec"]["containers"]
+    assert container["resources"]["requests"]["cpu"] == cpu

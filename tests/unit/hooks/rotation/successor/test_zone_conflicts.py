@@ -32,3 +32,10 @@ def test_the_search_reads_a_bounded_number_of_pods(
     failure = zone_conflict(reader_of(moving, rival, *crowd, nodes=[OTHER]), [moving], OLD, HOST)
     why = f"is kept out of eu-1b by the anti-affinity of Pod {rival_in}/rival-0"
     assert (failure and failure.why) == (why if found else None)
+
+
+def test_an_anti_affinity_against_other_pods_is_no_conflict() -> None:
+    term = PodTerm(names.ZONE_LABEL, app("cache"), ("shop",))
+    moving = pod("db-0")
+    neighbour = pod("cache-0", "other", anti_affinity=(term,))
+    assert zone_conflict(reader_of(moving, neighbour, nodes=[OTHER]), [moving], OLD, HOST) is None
