@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 import click
 
 from hooks import names
-from hooks.cluster.admin import AdminClient
+from hooks.cluster.admin import AdminClient, server_time
 from hooks.cluster.errors import ClusterError, NotFound, Refused
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
@@ -192,16 +192,14 @@ def command(
             return
         if (standstill := read_standstill(cluster.connection)) is not None:
             print_text(standstill.warning, err=output == "json")
-        server_time = cluster.server_time() or datetime.now(UTC)
+        server_now = server_time(cluster.connection) or datetime.now(UTC)
         fleet = _read_nodeclaims(cluster, selectors)
-        request = _request_of(selectors, fleet, server_time)
+        request = _request_of(selectors, fleet, server_now)
         if selectors.created_before is not None:
-            selectors = replace(
-                selectors, created_before=min(selectors.created_before, server_time)
-            )
+            selectors = replace(selectors, created_before=min(selectors.created_before, server_now))
         if now is not None:
-            request = _with_now(request, server_time, now.span)
-        save = partial(_save, cluster, request, selectors.created_before or server_time, fleet)
+            request = _with_now(request, server_now, now.span)
+        save = partial(_save, cluster, request, selectors.created_before or server_now, fleet)
         # A request with --now is saved only after the user has seen what it will do.
         is_preview = dry_run or bool(request.urgent)
         if not is_preview:

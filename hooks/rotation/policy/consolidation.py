@@ -59,7 +59,12 @@ def missing_pauses(
     if spans == [_Span(0, WEEK_MINUTES)]:
         return (ALWAYS_PAUSED,)
     while len(pauses := _combine(spans)) > max(limit, 1):
-        spans = _close_shortest_gap(spans)
+        # There are too many pauses, so the two closest neighbours are joined.
+        gaps = (
+            _Span(end := span.start + span.length, (following.start - end) % WEEK_MINUTES)
+            for span, following in zip(spans, (*spans[1:], spans[0]), strict=True)
+        )
+        spans = _runs(_minutes_of([*spans, min(gaps, key=lambda gap: gap.length)]))
     return pauses
 
 
@@ -119,12 +124,3 @@ def _combine(spans: Iterable[_Span]) -> tuple[Pause, ...]:
         Pause((minute,), tuple(at_hours), on_days, length * _MINUTE)
         for (minute, on_days, length), at_hours in hours.items()
     )
-
-
-def _close_shortest_gap(spans: list[_Span]) -> list[_Span]:
-    """Return the spans with the two closest neighbours joined. There must be at least two spans."""
-    gaps = (
-        _Span(end := span.start + span.length, (following.start - end) % WEEK_MINUTES)
-        for span, following in zip(spans, (*spans[1:], spans[0]), strict=True)
-    )
-    return _runs(_minutes_of([*spans, min(gaps, key=lambda gap: gap.length)]))

@@ -107,7 +107,10 @@ def wait_after_returns(
     """
     latest = returns[-1].at
     until = window_over(latest)
-    attempts = _one_for_each_attempt(policy, returns)
+    # Moves that share a workload go back together, so only the last return of each attempt counts.
+    pause = backoff(policy, 1)
+    earlier = (a for a, b in pairwise(returns) if a.claim == b.claim or b.at - a.at >= pause)
+    attempts = [*earlier, returns[-1]]
     earliest = add_clamped(latest, backoff(policy, len(_of_latest_window(window_over, attempts))))
     # An outage for the workload's own fault would only be repeated, even in a last window.
     if any(each.is_outage and each.points_to is Cause.WORKLOAD for each in returns[-1].failures):
@@ -116,13 +119,6 @@ def wait_after_returns(
     if len(counted) > 1:
         until = _next_week(window_over, latest)
     return Wait(scope, until, earliest, returns)
-
-
-def _one_for_each_attempt(policy: Policy, returns: Sequence[Return]) -> list[Return]:
-    """Return the last return of each attempt. Moves that share a workload go back together."""
-    pause = backoff(policy, 1)
-    earlier = (a for a, b in pairwise(returns) if a.claim == b.claim or b.at - a.at >= pause)
-    return [*earlier, returns[-1]]
 
 
 def waits_of_the_nodepool(policy: Policy, window_over: WindowOver, pool: Pool) -> Iterator[Wait]:

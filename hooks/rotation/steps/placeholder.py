@@ -109,16 +109,6 @@ def _is_launched(rotation: GovernedRotation, pod: Pod) -> bool:
     return is_node_launched_for(pod, rotation.view.obs, rotation.reader, rotation.claim)
 
 
-def _has_time_for_another_attempt(rotation: GovernedRotation, claim: Claim) -> bool:
-    """Return whether the next attempt could get a node before the old node expires, if this one fails."""
-    timetable = rotation.situation.timetable
-    ends = add_clamped(rotation.began, rotation.time_limit)
-    retry_count = claim.failed_attempts + 1
-    failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=retry_count)
-    next_start = timetable.calendar.first_open(timetable.next_attempt(failed).until)
-    return add_clamped(next_start, rotation.time_limit) <= deadline(claim)
-
-
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
     """Return the time after which noderotation reports that a missing placeholder Pod was not created."""
     # Metacontroller creates the Pod, so the hook can detect a rejection only by a timeout.
@@ -228,7 +218,13 @@ def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> Placeholde
     rejected = rotation.rejected_nodes
     new = rotation.were_launched(rejected)
     expiring_hosts = near_deadline_hosts(rotation.planning, claim.name)
-    has_time = _has_time_for_another_attempt(rotation, claim)
+    # If this attempt fails, the next one may still get a node before the old node expires.
+    timetable = rotation.situation.timetable
+    ends = add_clamped(rotation.began, rotation.time_limit)
+    retry_count = claim.failed_attempts + 1
+    failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=retry_count)
+    next_start = timetable.calendar.first_open(timetable.next_attempt(failed).until)
+    has_time = add_clamped(next_start, rotation.time_limit) <= deadline(claim)
     # Larger nodes may launch and never work, which must not make the old node expire.
     attempt_may_enlarge = has_time if claim.failed_attempts == 1 else claim.failed_attempts == 0
     return PlaceholderContext(

@@ -64,7 +64,10 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
             failure = replace(found.failure, deadline=first_deadline(view))
             halt = _with_failure(halt, failure)
             # This Warning names the broken workloads too.
-            upkeep = _report_failure(view, failure)
+            event = failed_trial_event(view.pool, failure, view.now)
+            fields = (("nodeclaim", failure.claim), ("detail", event.note))
+            line = LogLine("verification failed", fields, once=event.name, warning=True)
+            upkeep = Upkeep(writes=(event,), reports=(line,))
         upkeep += found.upkeep
     if halt is not None and policy.safety.halts_after(halt.count):
         # The halt has used up the evidence, which must not halt the NodePool again after a resume.
@@ -134,10 +137,3 @@ def _with_failure(earlier: Halt | None, latest: Halt) -> Halt:
         worked_for=max(earlier.worked_for, latest.worked_for),
         closed=earlier.closed,
     )
-
-
-def _report_failure(view: View, failure: Halt) -> Upkeep:
-    event = failed_trial_event(view.pool, failure, view.now)
-    fields = (("nodeclaim", failure.claim), ("detail", event.note))
-    line = LogLine("verification failed", fields, once=event.name, warning=True)
-    return Upkeep(writes=(event,), reports=(line,))
