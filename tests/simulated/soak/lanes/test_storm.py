@@ -25,7 +25,7 @@ def test_no_invariant_breaks() -> None:
 
 
 def test_no_invariant_breaks_while_moves_go_back() -> None:
-    broken, counted = weather(3)
+    broken, counted = weather(19)
     assert broken == []
     assert counted[MOVED] >= 5
     assert counted[WENT_BACK] > 0
