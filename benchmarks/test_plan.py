@@ -1,8 +1,8 @@
 """What ``noderotation plan`` and ``suggest`` cost, from the start of their process to the last line.
 
 Seconds depend on the machine, so each bound on time is a ratio. It compares a command with a reference
-workload that runs just before it, or with the same command on a smaller cluster. Each bound is about
-twice the highest median that was measured.
+workload that runs just before it, or with the same command on a smaller cluster. A bound leaves room
+for a machine that shares its cores, on which single ratios differ by a factor of two.
 
 Two clusters have far too short windows, so that ``suggest`` tries many stronger settings. Their benchmarks
 bound the number of simulations, and only print the time.
@@ -115,7 +115,7 @@ def test_a_year_of_1000_nodes(tmp_path: Path, spread: float) -> None:
     assert used["time / reference"] < 9
     # Work that grows with the square of the nodes would take up to 16 times as long.
     assert used["time / 250 nodes"] < 4
-    assert used["megabytes"] < 200
+    assert used["megabytes"] < 120
 
 
 @pytest.mark.parametrize("spread", [0.95, 0], ids=["of all ages", "born together"])
@@ -143,7 +143,7 @@ def test_a_dump_of_100_megabytes(tmp_path: Path, *, brief: bool) -> None:
         return large | {"time / 250 nodes": large["seconds"] / small["seconds"]}
 
     used = median_of_runs(measure)
-    assert used["time / reference"] < 18
+    assert used["time / reference"] < 16
     assert used["time / 250 nodes"] < 6
 
 
@@ -179,7 +179,7 @@ def test_suggest_for_overloaded_linked_pools(tmp_path: Path, *, brief: bool) -> 
     if brief:
         pytest.skip("a brief run measures only one of the clusters")
     objects = sharing_all_workloads(large_fleet())
-    assert 0 < simulations_of_suggest(tmp_path, objects, *SHORT_HOURS.split()) <= 20
+    assert 0 < simulations_of_suggest(tmp_path, objects, *SHORT_HOURS.split()) <= 13
 
 
 def multiplied(objects: list[Object], times: int, *, in_own_pools: bool) -> list[Object]:
@@ -207,7 +207,7 @@ def test_suggest_for_overloaded_pools_of_ten_times_the_size(tmp_path: Path, *, b
     if brief:
         pytest.skip("a brief run leaves out the largest input")
     objects = multiplied(large_fleet(), 10, in_own_pools=False)
-    assert 0 < simulations_of_suggest(tmp_path, objects) <= 43
+    assert 0 < simulations_of_suggest(tmp_path, objects) <= 18
 
 
 def test_suggest_for_ten_times_the_pools(tmp_path: Path, *, brief: bool) -> None:
@@ -223,4 +223,4 @@ def test_suggest_for_ten_times_the_pools(tmp_path: Path, *, brief: bool) -> None
         assert result["policies"]
         return many | {"time / 150 nodes": many["seconds"] / few["seconds"]}
 
-    assert median_of_runs(measure)["time / 150 nodes"] <= 12
+    assert median_of_runs(measure)["time / 150 nodes"] <= 10
