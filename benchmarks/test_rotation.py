@@ -28,7 +28,7 @@ BOUNDS: Final = {
 }
 """The most work in each interval, for each of three rotations: the measured count and a quarter more."""
 
-MOST_CALLS: Final = {"reads": 200, "writes": 19}
+MOST_CALLS: Final = {"reads": 170, "writes": 19}
 """The most API calls of the hook server for a whole rotation on the embedded cluster, on average."""
 
 
